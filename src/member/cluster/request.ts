@@ -29,6 +29,11 @@ export interface ClusterRequestOptions {
   readonly resend?: boolean;
   /** Name of the called method, for traces (`ClusterOptions.telemetry`). */
   readonly method?: string | undefined;
+  /**
+   * Name of a header that tells the actor how much time is left, such as `4980ms`. Messages of Proto.Actor contain no deadline.
+   * @default no such header
+   */
+  readonly timeoutHeader?: string | undefined;
 }
 
 const NO_OPTIONS: ClusterRequestOptions = {};
@@ -278,7 +283,9 @@ export class ClusterRequests {
     const sender = registry.requests.add(request, now);
     request.sender = sender;
     if (request.recheckAt !== NEVER) this.#scheduleSweep();
-    registry.get(pid).sendUserMessage(pid, new MessageEnvelope(message, sender, headers && { ...headers }));
+    const { timeoutHeader } = options;
+    const sent = timeoutHeader === undefined ? headers && { ...headers } : withTimeLeft(headers, timeoutHeader, leftMs);
+    registry.get(pid).sendUserMessage(pid, new MessageEnvelope(message, sender, sent));
   }
 
   /** Ends the current attempt. Returns false if it has ended already. */
@@ -358,6 +365,12 @@ export class ClusterRequests {
     const found = await this.#deps.find(request.identity, request.kind);
     if (request.sender === sender && found.status === 'OK' && !found.pid.equals(target!)) this.#lose(request, 'the activation moved');
   }
+}
+
+function withTimeLeft(headers: Headers | undefined, name: string, leftMs: number): Headers {
+  const copy = { ...headers };
+  copy[name] = `${Math.max(1, Math.floor(leftMs))}ms`;
+  return copy;
 }
 
 function notStrings(identity: unknown, kind: unknown): ProtogateError {
