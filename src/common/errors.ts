@@ -27,11 +27,15 @@ const LIBRARY_ERRORS = {
   WIRE_REFUSED: { retryable: false },
 } as const;
 
-/** Retryable reasons of virtual actors (`GrainError`) that are not error codes (docs/events-out.md). */
+/** Retryable reasons of virtual actors (`GrainError`) that are not error codes (docs/events-out.md, docs/programs.md). */
 const REASONS = {
   CONNECTION_LOST: { retryable: true },
   NOT_CONNECTED: { retryable: true },
   NO_RESPONDERS: { retryable: true },
+  // NATS services have numbers instead of TIMEOUT, SHED and UNREACHABLE.
+  408: { retryable: true },
+  429: { retryable: true },
+  503: { retryable: true },
 } as const;
 
 const ALL: Readonly<Record<string, { readonly retryable: boolean }>> = { ...API_ERRORS, ...LIBRARY_ERRORS, ...REASONS };

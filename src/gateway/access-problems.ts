@@ -31,8 +31,9 @@ export function findUnknownMethods(rules: readonly AccessConfig[], schemas: Sche
   });
 }
 
-function* problemsOf({ door, subject, token }: AccessConfig, prefix: string | undefined): Iterable<Omit<AccessProblem, 'index'>> {
+function* problemsOf({ door, subject, token, headers }: AccessConfig, prefix: string | undefined): Iterable<Omit<AccessProblem, 'index'>> {
   if (door === 'http' && subject !== undefined) yield { key: 'subject', message: 'has no effect with door: http; use kinds' };
+  if (door === 'http' && headers !== undefined) yield { key: 'headers', message: 'has no effect with door: http; gateways call over NATS' };
   if (door === 'nats' && token !== undefined) {
     yield {
       key: 'token',

@@ -1,5 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ProtogateError } from '../common/errors.ts';
+import { excerpt } from '../common/excerpt.ts';
 import type { AnyCall, ClusterClient } from './api/cluster-client.ts';
 import type { AccessConfig } from './config/index.ts';
 import type { HttpAccess, HttpTarget } from './http/index.ts';
@@ -16,7 +17,12 @@ interface Rule {
   readonly token: Buffer | undefined;
   readonly kinds: readonly string[] | undefined;
   readonly methods: readonly string[] | undefined;
+  /** In lower case. */
+  readonly headers: readonly string[];
 }
+
+/** The headers that every caller can pass to an actor, and those that gateways add. Only calls from other gateways have further ones. */
+const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-key|nats-msg-id|protogate-passed)$)/i;
 
 /**
  * Applies the access rules (docs/nats-operating.md). Without rules, every call is allowed. As soon as one rule exists, for NATS or HTTP, only calls
@@ -34,6 +40,7 @@ export class Access implements HttpAccess {
       token: rule.token === undefined ? undefined : digest(rule.token.reveal()),
       kinds: rule.kinds,
       methods: rule.allow,
+      headers: rule.headers?.map((name) => name.toLowerCase()) ?? [],
     }));
   }
 
@@ -45,10 +52,17 @@ export class Access implements HttpAccess {
   /** @throws ProtogateError DENIED if no rule allows the call on this subject; AmbiguousKind if this is not known at the moment */
   admitNats(subject: string, call: AnyCall): void {
     if (!this.restricts) return;
+    const headers = Object.keys(call.headers).filter((name) => !COMMON_HEADER.test(name));
     const allowed = this.#anyRule(
-      (rule) => rule.door === 'nats' && (rule.subject?.matches(subject) ?? true) && this.#allowsCall(rule, call),
+      (rule) =>
+        rule.door === 'nats' &&
+        (rule.subject?.matches(subject) ?? true) &&
+        headers.every((name) => rule.headers.includes(name.toLowerCase())) &&
+        this.#allowsCall(rule, call),
     );
-    if (!allowed) throw new ProtogateError('DENIED', `no access rule allows ${subject}`);
+    if (allowed) return;
+    const detail = headers.length === 0 ? '' : ` with the headers ${excerpt(headers.join(', '))} (access[].headers)`;
+    throw new ProtogateError('DENIED', `no access rule allows ${subject}${detail}`);
   }
 
   /** @throws ProtogateError DENIED if no rule allows the request with this token; AmbiguousKind if this is not known at the moment */

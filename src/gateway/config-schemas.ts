@@ -3,13 +3,14 @@ import { dialects, isClusterDialect } from '../member/dialects/index.ts';
 import { findUnknownMethods } from './access-problems.ts';
 import { ConfigError, type ConfigProblem, type GatewayConfig } from './config/index.ts';
 import { findKindProblem } from './kind-problem.ts';
+import { findProgramSchemaProblems } from './programs/problems.ts';
 import { findSchemaProblems } from './routes/index.ts';
 import { Schemas } from './schemas/schemas.ts';
 import { findSharedArgument } from './shared-argument.ts';
 
 /** The parts of the configuration that depend on schemas. */
 export type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation' | 'access' | 'memberships'> &
-  Partial<Pick<GatewayConfig, 'fieldNames'>>;
+  Partial<Pick<GatewayConfig, 'fieldNames' | 'programs'>>;
 
 /**
  * Loads the schemas of a configuration and compares the routes with them. Blocking.
@@ -29,10 +30,10 @@ export function loadSchemas(
 
 /**
  * Finds kinds, methods and types that a route uses but the schemas do not define. Also checks the routes of streams, kinds that
- * cannot be offered to other clusters without a schema, and the methods of access rules.
+ * cannot be offered to other clusters without a schema, the kinds of programs, and the methods of access rules.
  */
 export function findSchemaConflicts(
-  { routes, streams, federation, access, memberships, fieldNames }: SchemaUsers,
+  { routes, streams, federation, access, memberships, fieldNames, programs = [] }: SchemaUsers,
   schemas: Schemas,
 ): ConfigProblem[] {
   const ignoreCase = fieldNames === 'ignoreCase';
@@ -56,7 +57,13 @@ export function findSchemaConflicts(
     return message === undefined ? [] : [{ key: `federation[${index}].kind`, message }];
   });
   const inAccess = findUnknownMethods(access, schemas).map(({ index, key, message }) => ({ key: `access[${index}].${key}`, message }));
-  return [...inRoutes, ...inStreams, ...inFederation, ...inAccess];
+  return [
+    ...inRoutes,
+    ...inStreams,
+    ...inFederation,
+    ...findProgramSchemaProblems({ programs, memberships, federation }, schemas),
+    ...inAccess,
+  ];
 }
 
 function readSchemas(folders: readonly string[]): Schemas {

@@ -31,6 +31,7 @@ import { watchCertificates, watchMemberships, watchNats, watchParts, watchSchema
 import { NatsApi } from './nats-api.ts';
 import { fixedRelease } from './node-version.ts';
 import { OwnKinds } from './own-kinds.ts';
+import { Programs } from './programs/programs.ts';
 import { Transcoder } from './transcode/transcode.ts';
 import { UnhostedKinds } from './unhosted-kinds.ts';
 
@@ -71,6 +72,7 @@ class Gateway implements RunningGateway {
   readonly #state: StateReader;
   readonly #offers: Offers;
   readonly #federation: Federation;
+  readonly #programs: Programs;
   readonly #ownKinds: OwnKinds;
   readonly #unhostedKinds: UnhostedKinds;
   readonly #transcoder: Transcoder;
@@ -113,7 +115,17 @@ class Gateway implements RunningGateway {
     const offers = new Offers({ config, schemas, transcoder: this.#transcoder, memberships, metrics: this.#apiMetrics, logger });
     this.#offers = offers;
     const connection = () => this.#nats?.connection;
-    this.#ownKinds = new OwnKinds({ config, offers, schemas, memberships, connection, registry: this.#registry });
+    const programs = new Programs({
+      config,
+      schemas,
+      transcoder: this.#transcoder,
+      turns: this.#turns,
+      registry: this.#registry,
+      tracing,
+      logger,
+    });
+    this.#programs = programs;
+    this.#ownKinds = new OwnKinds({ config, offers, programs, schemas, memberships, connection, registry: this.#registry });
     // Actor metrics cost time for each message. Without the HTTP API, which exports them, they are not collected.
     const actors = config.http === undefined ? undefined : new ActorMetricsRegistry(this.#registry);
     this.#unhostedKinds = new UnhostedKinds(config, memberships, schemas);
@@ -155,6 +167,7 @@ class Gateway implements RunningGateway {
     await this.#openHttp();
     await Promise.all(this.#memberships.map((membership) => membership.listen()));
     this.#nats = this.#newNatsApi();
+    if (this.#nats !== undefined) this.#programs.connect(this.#nats.connection);
     // From here on, each part starts, fails and recovers on its own.
     await within(this.#ownKinds.prepare(), MAX_START_MS, signal);
     await within(Promise.all(this.#memberships.map((membership) => membership.start())), MAX_START_MS, signal);
@@ -215,6 +228,7 @@ class Gateway implements RunningGateway {
     this.#closed = true;
     this.clusters.stopWaiting();
     this.#federation.close();
+    this.#programs.close();
     const natsClosed = this.#nats?.close(AbortSignal.timeout(NATS_CLOSING_MS)).catch(() => {});
     // A NATS server that does not reply must not keep this process in its clusters.
     if (natsClosed !== undefined) await within(natsClosed, NATS_CLOSING_MS);
@@ -255,13 +269,14 @@ class Gateway implements RunningGateway {
   }
 
   #newNatsApi(): NatsApi | undefined {
-    const { nats, routes, streams, limits } = this.#config;
+    const { nats, routes, streams, programs, limits } = this.#config;
     if (nats === undefined) return undefined;
     return new NatsApi({
       config: nats,
       certificates: this.#certificates,
       routes,
       streams,
+      programs,
       limits,
       id: this.#memberships[0]?.cluster.memberId ?? '',
       memberships: this.#memberships,

@@ -5,6 +5,7 @@ import { within } from '../common/time-limit.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../member/actor/index.ts';
 import { addressOf, GrainError, type Member } from '../member/cluster/index.ts';
 import { type Dialect, type GrainErrorInfo, lookupError } from '../member/dialects/index.ts';
+import { TIMEOUT_HEADER } from './api/call-timeout.ts';
 import type {
   ActivationInfo,
   ActorCall,
@@ -30,6 +31,7 @@ import { type HostedKind, kindsNamed, onlyKind, ruleMeans } from './kind-names.t
 import { unhostedHint } from './kind-problem.ts';
 import type { LiveSchemas } from './live-schemas.ts';
 import { isEviction, type Membership, NotJoined } from './membership.ts';
+import { errorForApis, withoutReason } from './programs/program-error.ts';
 import { KindNotDescribed } from './schemas/schemas.ts';
 import type { Transcoder } from './transcode/transcode.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
@@ -276,18 +278,21 @@ export class GrainCaller implements ClusterClient {
         );
       // Release the body, which can be large: an async function keeps its parameters in memory while it waits.
       call = { ...call, body: NO_BYTES };
+      const isProgram = membership.kinds.isProgram(kind);
       let received: unknown;
       const sentMs = performance.now();
       try {
-        received = await membership.cluster.request(call.identity, kind, message, this.#requestOptions(call));
+        received = await membership.cluster.request(call.identity, kind, message, this.#requestOptions(call, isProgram));
       } catch (error) {
         if (!isEviction(error)) throw expectsReply ? this.#checkKind(error, membership, kind, call) : error;
         received = await this.#requestAfterRejoin(call, message, sentMs);
       }
-      this.#unresponsiveKinds.onReply(membership.name, kind);
       if (!(received instanceof EncodedMessage))
         throw new ProtogateError('GRAIN_FAILED', `${kind}/${call.identity} replied with a system message`);
       const reply = grain.readReply(received.typeName, received.data);
+      const ofProgram = isProgram && 'error' in reply ? errorForApis(reply.error) : undefined;
+      if (ofProgram !== undefined) throw this.#checkKind(ofProgram, membership, kind, call);
+      this.#unresponsiveKinds.onReply(membership.name, kind);
       if ('error' in reply) throw grainFailure(reply.error, `${kind}/${call.identity}`);
       if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
       const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
@@ -314,7 +319,7 @@ export class GrainCaller implements ClusterClient {
   async #requestAfterRejoin(call: GrainCall, message: EncodedMessage, sentMs: number): Promise<unknown> {
     const { timeoutMs } = this.#withRemainingTime(call, sentMs);
     const { membership, kind } = await this.#whenLocated(call.kind, call.membership, timeoutMs, call.signal);
-    const options = this.#requestOptions(this.#withRemainingTime(call, sentMs));
+    const options = this.#requestOptions(this.#withRemainingTime(call, sentMs), membership.kinds.isProgram(kind));
     return membership.cluster.request(call.identity, kind, message, options);
   }
 
@@ -328,15 +333,16 @@ export class GrainCaller implements ClusterClient {
     // Ignore the timeout if the deadline was shorter than the default: such a deadline can be too short for any actor.
     const hadTime = this.#timeoutOf(call) >= this.#limits.requestTimeout;
     if (error.code !== 'UNREACHABLE' && !(error.code === 'TIMEOUT' && hadTime)) return error;
-    if (error.code === 'TIMEOUT' && membership.repliesFor(call.identity, kind))
+    if (error.code === 'TIMEOUT' && !membership.kinds.isProgram(kind) && membership.repliesFor(call.identity, kind))
       error.append('; its member replies, so the actor is busy or hung');
     if (!this.#unresponsiveKinds.onNoReply(membership.name, kind, call.identity)) return error;
     return new KindUnresponsive(error.code, `${error.message}; no actor of ${kind} replies`, { cause: error });
   }
 
-  #requestOptions(call: CallBase & { readonly method?: string }) {
+  #requestOptions(call: CallBase & { readonly method?: string }, isProgram = false) {
     const { signal, headers, method } = call;
-    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method };
+    const timeoutHeader = isProgram ? TIMEOUT_HEADER : undefined;
+    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, timeoutHeader };
   }
 
   #timeoutOf({ timeoutMs }: CallBase): number {
@@ -453,7 +459,7 @@ function notJoined(...memberships: readonly Membership[]): NotJoined {
 
 /** The message contains the reason too, because not every caller reads the field `reason`. */
 function grainFailure({ reason, message, metadata }: GrainErrorInfo, name: string): GrainError {
-  const text = [reason, message].filter((part) => part !== '').join(': ') || `${name} failed without a message`;
+  const text = [reason, withoutReason(message, reason)].filter((part) => part !== '').join(': ') || `${name} failed without a message`;
   return new GrainError(reason, text, { metadata });
 }
 

@@ -1,6 +1,7 @@
 import { addressOf, ClusterTopology } from '../member/cluster/index.ts';
 import { TOPIC_KIND } from '../member/dialects/index.ts';
 import { homeClusterOf } from './federation/offer-marker.ts';
+import { markedProgram } from './programs/marker.ts';
 import { REMINDERS_KIND } from './reminders.ts';
 import { shortNameOf } from './schemas/schema-source.ts';
 
@@ -16,6 +17,7 @@ export class KindDirectory {
 
   readonly #members = new Map<string, string[]>();
   readonly #forwarded = new Set<string>();
+  readonly #programs = new Set<string>();
   /** Short name → full names. */
   readonly #fullNames = new Map<string, string[]>();
 
@@ -23,6 +25,8 @@ export class KindDirectory {
   constructor(topology: ClusterTopology, hidden: readonly string[] = []) {
     for (const member of topology.members) {
       for (const kind of member.kinds) {
+        const program = markedProgram(kind);
+        if (program !== undefined) this.#programs.add(program);
         if (isSystemKind(kind) || hidden.includes(kind)) continue;
         if (homeClusterOf(kind, member.kinds) !== undefined) {
           this.#forwarded.add(kind);
@@ -46,6 +50,11 @@ export class KindDirectory {
   /** Whether a member hosts the kind. @param kind full name */
   hosts(kind: string): boolean {
     return this.#members.has(kind);
+  }
+
+  /** Whether gateways host the kind for a program (docs/programs.md). @param kind full name */
+  isProgram(kind: string): boolean {
+    return this.#programs.size > 0 && this.#programs.has(kind);
   }
 
   /** Full names of the hosted kinds with this short name. To find the kind that a name means, use `kindsNamed`. */

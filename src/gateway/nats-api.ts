@@ -10,7 +10,7 @@ import type { ApiMetrics } from './api/metrics.ts';
 import { type PartStatus, RECOVERY_MS } from './api/readiness.ts';
 import type { Turns } from './api/turns.ts';
 import type { Certificates } from './certificates.ts';
-import type { LimitsConfig, NatsConfig, RouteConfig, StreamConfig } from './config/index.ts';
+import type { LimitsConfig, NatsConfig, ProgramConfig, RouteConfig, StreamConfig } from './config/index.ts';
 import type { RouteState } from './dashboard/gateway-state.ts';
 import type { LiveSchemas } from './live-schemas.ts';
 import type { Membership } from './membership.ts';
@@ -33,6 +33,7 @@ import {
   type RequestBridgeOptions,
 } from './nats/index.ts';
 import { commonOptions, natsOptions } from './nats-options.ts';
+import { ProgramSubject } from './programs/subject.ts';
 import { compileRoute } from './routes/index.ts';
 import { filterOf } from './stream-problems.ts';
 import { Streams } from './streams.ts';
@@ -44,6 +45,7 @@ export interface NatsApiOptions {
   readonly certificates: Certificates;
   readonly routes: readonly RouteConfig[];
   readonly streams: readonly StreamConfig[];
+  readonly programs: readonly ProgramConfig[];
   readonly limits: LimitsConfig;
   /** Identifies this process as an instance of the NATS service. */
   readonly id: string;
@@ -87,6 +89,7 @@ export class NatsApi {
     const capacity = new CallCapacity({ maxCalls: limits.inFlight, maxBytes: limits.inFlightBytes });
     const replies = new ReplySubjects({ prefix, inboxPrefixes });
     replies.refuse([...routes.map(({ subject = '' }) => subject), ...streams.map(filterOf), ...publishedSubjects(config)]);
+    replies.refuse(options.programs.map((program) => new ProgramSubject(program).pattern.text));
     const shared = { connection, clusters, capacity, replies, queue, turns, maxPayloadBytes: limits.maxPayload, metrics, logger };
     const kinds = new KindEndpoints(clusters);
     const grains = new RequestBridge({

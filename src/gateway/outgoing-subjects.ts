@@ -1,7 +1,7 @@
 import { SubjectPattern } from './routes/index.ts';
 
 /** The NATS server closes a connection that sends a line of more than 4096 bytes. The subject is part of that line. */
-const MAX_SUBJECT_BYTES = 1024;
+export const MAX_SUBJECT_BYTES = 1024;
 
 /**
  * The subjects that actors may publish to. Wildcards never match the first part of reserved subjects: those of NATS (`$JS.…`, `_INBOX.…`)

@@ -9,10 +9,12 @@ import type { LiveSchemas } from './live-schemas.ts';
 import type { Membership } from './membership.ts';
 import type { NatsConnection } from './nats/index.ts';
 import { natsKind } from './nats-kind.ts';
+import type { Programs } from './programs/programs.ts';
 
 export interface OwnKindsOptions {
-  readonly config: Pick<GatewayConfig, 'federation' | 'limits' | 'nats'>;
+  readonly config: Pick<GatewayConfig, 'federation' | 'limits' | 'nats' | 'programs'>;
   readonly offers: Offers;
+  readonly programs: Programs;
   readonly schemas: LiveSchemas;
   readonly memberships: readonly Membership[];
   /** Undefined until the NATS API has been created. */
@@ -21,8 +23,9 @@ export interface OwnKindsOptions {
 }
 
 /**
- * The kinds that the gateway itself can host: kinds of other clusters, which need the schemas, and `gateway.Nats`, which needs NATS. Until these are
- * available, this gateway joins its clusters without such kinds, because another gateway may be able to handle their calls.
+ * The kinds that the gateway itself can host: kinds of other clusters, which need the schemas; `gateway.Nats`, which needs NATS; and programs,
+ * which need both. Until these are available, this gateway joins its clusters without such kinds, because another gateway may be able to handle
+ * their calls.
  */
 export class OwnKinds {
   /** Kinds that only actors can call, not NATS and HTTP clients. */
@@ -50,12 +53,13 @@ export class OwnKinds {
     return [
       ...(this.#missing.has('schemas') ? [] : this.#options.offers.kindsIn(name)),
       ...(this.#missing.has('nats') ? [] : this.internal),
+      ...(this.#missing.size > 0 ? [] : this.#options.programs.kindsIn(name)),
     ];
   }
 
   /** Names of the kinds that this process should host in a membership, but cannot host now. */
   missingIn({ name, cluster, wasRefusedAsMember }: Membership): readonly string[] {
-    const { offers } = this.#options;
+    const { offers, programs } = this.#options;
     const isClient = cluster.role === 'client';
     const lacksOffers = this.#missing.has('schemas') || isClient;
     const isMissing = (offer: Offer) => {
@@ -66,16 +70,23 @@ export class OwnKinds {
     return [
       ...offers.all.filter((offer) => offer.membership === name && isMissing(offer)).map((offer) => offer.name),
       ...(lacksNats && this.internal.length > 0 ? [Nats.typeName] : []),
+      ...programs.missingIn(name, this.#missing.size === 0 && !isClient),
     ];
   }
 
   /** Resolves when the kinds are available, or RECOVERY_MS after the schemas or NATS have failed. Rejects if the gateway is closed before. */
   async prepare(): Promise<void> {
-    const { config, schemas } = this.#options;
+    const { config, schemas, memberships } = this.#options;
     const connection = this.#options.connection();
+    const hasPrograms = config.programs.length > 0;
+    // The schema of a program can be added to the bucket later.
+    if (hasPrograms)
+      schemas.onChange(() => {
+        for (const membership of memberships) membership.updateKinds();
+      });
     await Promise.all([
-      config.federation.length > 0 && this.#prepare('schemas', schemas.ready()),
-      this.internal.length > 0 && connection !== undefined && this.#prepare('nats', connection.ready()),
+      (config.federation.length > 0 || hasPrograms) && this.#prepare('schemas', schemas.ready()),
+      (this.internal.length > 0 || hasPrograms) && connection !== undefined && this.#prepare('nats', connection.ready()),
     ]);
   }
 

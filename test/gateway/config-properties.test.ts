@@ -77,7 +77,7 @@ describe('documents', () => {
 
 describe('names', () => {
   it('are found despite a typo', () => {
-    const known = ['memberships', 'nats', 'http', 'schemas', 'routes', 'streams', 'federation', 'access', 'limits'];
+    const known = ['memberships', 'nats', 'http', 'schemas', 'routes', 'streams', 'federation', 'programs', 'access', 'limits'];
     fc.assert(
       fc.property(fc.constantFrom(...known), fc.nat(), (word, at) => {
         const i = at % word.length;

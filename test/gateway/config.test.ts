@@ -83,6 +83,7 @@ describe('a configuration', () => {
       routes: [],
       streams: [],
       federation: [],
+      programs: [],
       access: [],
       limits: {
         maxPayload: 65_536,

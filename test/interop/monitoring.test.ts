@@ -21,6 +21,7 @@ import {
 } from '../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
 import { makeCertificate, noOpenssl } from '../certificate.ts';
+import { TestProgram } from '../gateway/programs/fixture.ts';
 import { labelsIn, namesIn } from './prom-expression.ts';
 
 /** A span in the JSON format of OTLP. */
@@ -146,6 +147,7 @@ describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () 
       schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
       host: moduleInCheckout('test/interop/traced-module.ts'),
       federation: [{ kind: 'Hello', from: 'go', to: ['csharp'], as: 'go.Hello' }],
+      programs: [{ kind: 'Slow', in: 'go' }],
       routes: names.map((membership, i) => ({
         ...{ subject: `probe.${membership}`, actor: { membership, address: addresses[i], id: 'probe' }, type: 'hello.HelloRequest' },
       })),
@@ -235,6 +237,18 @@ describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () 
         ['2 hello.HelloRequest', '1 Proto Root.Send hello.HelloRequest'],
       );
     }
+  });
+
+  it('traces continue in the requests to a program', async () => {
+    const { traceId, spanId, traceparent } = caller();
+    const replied = new TestProgram(nats, 'actor.Slow.>').reply();
+    await nats.request('grain.Slow.a.Sleep', '{}', { headers: natsHeaders({ traceparent }), timeout: 30_000 });
+    const [, id, parent = ''] = (await replied).headers['traceparent']?.split('-') ?? [];
+    assert.equal(id, traceId);
+    assert.deepEqual(
+      (await receiver.path(parent, spanId)).map(({ name, kind }) => `${kind} ${name}`),
+      ['2 Slow/Sleep', '3 Proto Root.RequestAsync cluster.GrainRequest', '1 Proto Slow.Receive cluster.GrainRequest', '3 Slow'],
+    );
   });
 
   it('traces contain the messages of streams', async () => {

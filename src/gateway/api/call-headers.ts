@@ -15,6 +15,8 @@ export interface CallHeaders {
   readonly traceparent: string | undefined;
   /** Headers for the actor: `X-…`, `Idempotency-Key` and the trace headers. */
   readonly passedOn: Readonly<Record<string, string>>;
+  /** The call comes from `programs` of another gateway. `passedOn` then contains all headers of its caller. @default false */
+  readonly isFromGateway?: boolean;
 }
 
 /** Shared by all messages without headers. */

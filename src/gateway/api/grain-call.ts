@@ -39,11 +39,13 @@ export function grainCall(
  *
  * @throws ProtogateError BAD_REQUEST
  */
-export function calledIdentity(written: string, { identity }: CallHeaders): string {
+export function calledIdentity(written: string, { identity, isFromGateway }: CallHeaders): string {
   if (identity === undefined) {
     if (written !== '_') return written;
     throw new ProtogateError('BAD_REQUEST', 'the subject or path contains _: send the identity in the header Grain-Identity-Escaped');
   }
   if (written === '_') return identity;
+  // Gateways always send this header. It names the actor in their own cluster.
+  if (isFromGateway) return written;
   throw new ProtogateError('BAD_REQUEST', `with the header Grain-Identity, the identity in the subject or path must be _, not ${written}`);
 }

@@ -50,6 +50,11 @@ export class Tracing {
     return this.#start(call, kind, { 'messaging.system': 'nats', 'messaging.destination.name': subject });
   }
 
+  /** For a request that an actor of this gateway sends to a program. The span of the message that the actor handles is the parent. */
+  startRequest(kind: string): CallSpan {
+    return this.#start({ kind, headers: undefined }, SpanKind.CLIENT, { 'messaging.system': 'nats' }, context.active());
+  }
+
   #start({ kind, method, messageType, headers }: TracedCall, spanKind: SpanKind, more: object, active?: Context): CallSpan {
     const parent = active ?? propagation.extract(ROOT_CONTEXT, headers ?? {});
     const name = [kind, messageType ?? method].filter((part) => part !== undefined).join('/');
@@ -72,6 +77,13 @@ export class CallSpan {
   /** Requests that `work` sends belong to this span. */
   run<Args extends unknown[], T>(work: (...args: Args) => T, args: Args): T {
     return context.with(this.#context, work, undefined, ...args);
+  }
+
+  /** Returns the headers with the trace context of this span. */
+  inject(headers: Readonly<Record<string, string>> | undefined): Readonly<Record<string, string>> {
+    const carrier = { ...headers };
+    propagation.inject(this.#context, carrier);
+    return carrier;
   }
 
   end(code: OutcomeCode, problem = ''): void {

@@ -1,5 +1,6 @@
 import { findAccessProblems } from '../access-problems.ts';
 import { findFederationProblems, unknownMembership, whyOnlyClient } from '../federation/problems.ts';
+import { findProgramProblems } from '../programs/problems.ts';
 import { findRouteProblems } from '../routes/index.ts';
 import { findStreamProblems } from '../stream-problems.ts';
 import { formatPath } from './path.ts';
@@ -35,6 +36,7 @@ export function findConflicts(config: GatewayConfig): ConfigProblem[] {
     ...streamProblems,
     ...accessProblems,
     ...federationProblems,
+    ...findProgramProblems(config),
   ];
 }
 

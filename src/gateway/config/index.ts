@@ -9,6 +9,7 @@ export type {
   LimitsConfig,
   MembershipConfig,
   NatsConfig,
+  ProgramConfig,
   RouteConfig,
   StreamConfig,
 } from './schema.ts';

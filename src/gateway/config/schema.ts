@@ -144,6 +144,10 @@ const membership = z
     }
   });
 
+function bucketName() {
+  return text().regex(/^[\w-]+$/, { error: 'must contain only letters, digits, - and _' });
+}
+
 const nats = z.strictObject({
   url: secretText(readServers).describe('NATS server URLs, separated by commas').prefault('nats://127.0.0.1:4222'),
   prefix: text()
@@ -159,10 +163,7 @@ const nats = z.strictObject({
     .min(1, { error: 'is empty' })
     .describe('Allowed prefixes of reply subjects; default: any that the gateway and NATS do not use')
     .exactOptional(),
-  schemaBucket: text()
-    .regex(/^[\w-]+$/, { error: 'must contain only letters, digits, - and _' })
-    .describe('NATS KV bucket with additional schemas; each key is a file name')
-    .exactOptional(),
+  schemaBucket: bucketName().describe('NATS KV bucket with additional schemas; each key is a file name').exactOptional(),
   jetstream: z
     .strictObject({
       domain: text()
@@ -214,6 +215,10 @@ const http = z.strictObject({
     .exactOptional(),
 });
 
+function contentType() {
+  return z.enum(['application/json', 'application/msgpack', 'application/protobuf']);
+}
+
 const route = z.strictObject({
   subject: text().describe('NATS subject; can have wildcards if the messages come from NATS').exactOptional(),
   kind: text().describe('Kind to call (template)').exactOptional(),
@@ -222,8 +227,7 @@ const route = z.strictObject({
     .describe('Method to call (template); "-" sends the message itself instead of a method call and is the default if type is set')
     .exactOptional(),
   membership: text().describe('Membership to use; required if several memberships have the kind or topic').exactOptional(),
-  contentType: z
-    .enum(['application/json', 'application/msgpack', 'application/protobuf'])
+  contentType: contentType()
     .describe('Format: application/json, application/msgpack or application/protobuf; default: header Content-Type')
     .exactOptional(),
   body: z.unknown().describe('Message to build from the payload (template); default: the payload').exactOptional(),
@@ -286,6 +290,34 @@ const federation = z.strictObject({
     .prefault(`${FEDERATION_TIMEOUT_MS}ms`),
 });
 
+const program = z.strictObject({
+  kind: text().describe('Service in the schemas whose methods the program implements; full or short name'),
+  in: text().describe('Membership in whose cluster the actors live'),
+  subject: text()
+    .describe('Subject of the requests; can contain {kind}, {identity} and {method}; default: actor.{kind}.{identity}.{method}')
+    .exactOptional(),
+  contentType: contentType()
+    .describe('Format of requests and replies: application/json, application/msgpack or application/protobuf')
+    .prefault('application/json'),
+  reentrant: flag().describe('true = the program can get several requests of one identity at a time').prefault(false),
+  timeout: duration(1)
+    .describe(
+      `Deadline of a call, unless its caller has a shorter one; default: the deadline of the caller, else ${FEDERATION_TIMEOUT_MS}ms`,
+    )
+    .exactOptional(),
+  state: z
+    .strictObject({
+      bucket: bucketName().describe('NATS KV bucket; created if missing'),
+      ttl: duration(1000).describe('A state is deleted this long after its last change; default: never').exactOptional(),
+      replicas: count()
+        .refine((value) => value <= 5, { error: 'must be at most 5' })
+        .describe('Number of NATS servers that store the bucket')
+        .prefault(1),
+    })
+    .describe('Store a JSON document for each identity, and send it with each request; default: no state')
+    .exactOptional(),
+});
+
 const hostModule = z.strictObject({
   module: path().describe('Path of the module'),
   in: text()
@@ -298,6 +330,10 @@ const access = z.strictObject({
   subject: text().describe('Allowed NATS subjects; can have wildcards; default: all').exactOptional(),
   kinds: z.array(text()).min(1, { error: 'is empty' }).describe('Allowed kinds; default: all').exactOptional(),
   allow: z.array(text()).min(1, { error: 'is empty' }).describe('Allowed methods; default: all').exactOptional(),
+  headers: z
+    .array(text())
+    .describe('Additional headers that other gateways can pass to actors over NATS; X-… and trace headers are always allowed')
+    .exactOptional(),
   token: secretText(readToken).describe('Bearer token that HTTP requests must have; default: none').exactOptional(),
 });
 
@@ -362,6 +398,7 @@ export const configSchema = z.strictObject({
   routes: z.array(route).describe('Routes between NATS subjects and actors or topics').prefault([]),
   streams: z.array(stream).describe('JetStream streams whose messages go to actors').prefault([]),
   federation: z.array(federation).describe('Kinds that members of one cluster can call in another cluster').prefault([]),
+  programs: z.array(program).describe('Kinds whose actors are programs that reply on NATS, or actors of other gateways').prefault([]),
   access: z.array(access).describe('Access rules; default: every call is allowed').prefault([]),
   limits: limits.describe('Limits and timeouts').prefault({}),
 });
@@ -383,5 +420,6 @@ export type NatsConfig = NonNullable<GatewayConfig['nats']>;
 export type RouteConfig = GatewayConfig['routes'][number];
 export type StreamConfig = GatewayConfig['streams'][number];
 export type FederationConfig = GatewayConfig['federation'][number];
+export type ProgramConfig = GatewayConfig['programs'][number];
 export type AccessConfig = GatewayConfig['access'][number];
 export type LimitsConfig = GatewayConfig['limits'];

@@ -297,9 +297,9 @@ async function checkSize(access: Access): Promise<readonly Finding[]> {
 /** Whether the configuration names actors of this cluster that only other members can host. */
 function needsMembers(subject: Subject, membership: Membership): boolean {
   const { name } = membership;
-  const { host, federation, routes, streams } = subject.config;
+  const { host, federation, programs, routes, streams } = subject.config;
   if (!hostsActors(subject, membership)) return true;
-  if (canHostKinds(subject.config, name)) return false;
+  if (canHostKinds(subject.config, name) || programs.some((program) => program.in === name)) return false;
   const called = [...routes, ...streams.map(({ route }) => route)];
   // The module in `host` can have the kinds of routes without a membership.
   const isCalled = called.some(({ membership: home = host === undefined ? name : undefined }) => home === name);

@@ -96,6 +96,17 @@ function checkFederation(subject: Subject): readonly Finding[] {
     if (!from.cluster.joined) return [unknown(from)];
     const home = new HomeKind(() => from, entry.kind, schemas);
     const { fullName } = home;
+    const isProgram = config.programs.some(
+      ({ kind, in: name }) => name === entry.from && schemas.current.findService(kind) === home.service,
+    );
+    if (fullName === undefined && !isRunning && isProgram)
+      return [
+        {
+          status: 'skipped',
+          title: `${key}: no member hosts ${entry.kind} yet`,
+          detail: 'this gateway hosts it for a program when it runs',
+        },
+      ];
     if (fullName === undefined && !isRunning && canHostKinds(config, entry.from)) {
       const title = `${key}: the members that host ${entry.kind} are not known`;
       return [{ status: 'skipped', title, detail: 'only a running gateway has loaded the module in `host`' }];

@@ -7,7 +7,9 @@ export function hostsActors({ config, isRunning }: Subject, { name, cluster }: M
   if (isRunning) return cluster.role === 'member';
   const { role, lookup } = config.memberships.find((membership) => membership.name === name)!;
   if (role !== undefined || lookup === 'storage') return role === 'member';
-  return config.host !== undefined || config.nats?.publish !== undefined || config.federation.some(({ to }) => to.includes(name));
+  const { host, nats, federation, programs } = config;
+  const hasKinds = federation.some(({ to }) => to.includes(name)) || programs.some((program) => program.in === name);
+  return host !== undefined || nats?.publish !== undefined || hasKinds;
 }
 
 /** Whether the module in `host` can have kinds for a membership. Only a running gateway has loaded the module. */

@@ -5,6 +5,7 @@ import { type Context, EncodedMessage, type Headers, type PID, type RootContext,
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import type { CallCapacity, Permit } from '../api/call-capacity.ts';
 import type { OutcomeCode } from '../api/call-counts.ts';
+import { timeoutIn } from '../api/call-timeout.ts';
 import type { ApiMetrics } from '../api/metrics.ts';
 import { ObservedCall } from '../api/observed-call.ts';
 import { toApiError } from '../api-error.ts';
@@ -145,7 +146,8 @@ export class FederatedActor implements VirtualActor {
    * replies keep their order too.
    */
   async #call({ request, method }: TranslatedRequest, expectsReply: boolean, headers: Headers | undefined): Promise<unknown> {
-    const { home, entry, timeoutMs } = this.#kind;
+    const { home, entry, timeoutMs: maxMs } = this.#kind;
+    const timeoutMs = Math.min(timeoutIn(headers) ?? maxMs, maxMs);
     const forwarded = withPassedEntry(headers, entry);
     let leftMs = timeoutMs;
     // All messages wait for the same promise, until the last of them continues. Otherwise a message could overtake an earlier one.

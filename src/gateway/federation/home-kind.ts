@@ -13,7 +13,9 @@ import {
   Stopping,
   Terminated,
 } from '../../member/actor/index.ts';
+import type { ClusterRequestOptions } from '../../member/cluster/index.ts';
 import { lookupError } from '../../member/dialects/index.ts';
+import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type { KindDirectory } from '../kind-directory.ts';
 import { kindsNamed, onlyKind } from '../kind-names.ts';
 import type { LiveSchemas } from '../live-schemas.ts';
@@ -75,13 +77,19 @@ export class HomeKind {
   ): Promise<unknown> {
     const deadline = performance.now() + options.timeoutMs;
     try {
-      return await this.membership.cluster.request(identity, this.#requireFullName(), message, options);
+      return await this.#send(identity, message, options);
     } catch (error) {
       if (!isEviction(error)) throw error;
       await this.locate(identity, deadline - performance.now());
       const timeoutMs = Math.max(1, deadline - performance.now());
-      return this.membership.cluster.request(identity, this.#requireFullName(), message, { ...options, timeoutMs });
+      return this.#send(identity, message, { ...options, timeoutMs });
     }
+  }
+
+  #send(identity: string, message: EncodedMessage, options: ClusterRequestOptions): Promise<unknown> {
+    const { cluster, kinds } = this.membership;
+    const kind = this.#requireFullName();
+    return cluster.request(identity, kind, message, kinds.isProgram(kind) ? { timeoutHeader: TIMEOUT_HEADER, ...options } : options);
   }
 
   /** Sends a message without waiting for a reply. The actor must be active: see `locate`. @throws NO_SUCH_KIND, UNREACHABLE */

@@ -47,19 +47,18 @@ function* problemsOf(
       yield { key, message: unknownMembership(unknown, memberships) };
   if (to.includes(from)) yield { key: 'to', message: `contains ${from}, which is also the value of from` };
   if (new Set(to).size < to.length) yield { key: 'to', message: 'contains a membership twice' };
-  for (const { name: target, dialect, memberTtl, role, lookup } of memberships) {
+  for (const membership of memberships) {
+    const target = membership.name;
     if (!to.includes(target)) continue;
-    const reasonForClient = whyOnlyClient({ role, lookup });
+    const reasonForClient = whyOnlyClient(membership);
     if (reasonForClient !== undefined)
       yield { key: 'to', message: `${target} cannot get ${name}, because this gateway is only a client there (${reasonForClient})` };
     if (entries.slice(0, index).some((earlier) => isOfferedIn(target, name, earlier))) {
       const message = `${name} is already offered in ${target} by another entry: choose another name with as`;
       yield { key: name === kind ? 'kind' : 'as', message };
     }
-    if (dialects[dialect].canEvictItself && memberTtl !== undefined && memberTtl < MIN_TTL_MS) {
-      const reason = 'otherwise Go members can be evicted when this gateway is killed';
-      yield { key: 'to', message: `memberships[].memberTtl of ${target} must be at least ${formatDuration(MIN_TTL_MS)}, ${reason}` };
-    }
+    const message = ttlProblem(membership);
+    if (message !== undefined) yield { key: 'to', message };
   }
   const forwarding = entries.find((other, position) => position !== index && isOfferedIn(from, kind, other));
   if (forwarding !== undefined) {
@@ -72,6 +71,13 @@ function* problemsOf(
 export function whyOnlyClient({ role, lookup }: { role?: string | undefined; lookup?: string | undefined }): string | undefined {
   if (role === 'client') return 'role is client';
   return lookup === 'storage' ? 'lookup is storage' : undefined;
+}
+
+/** Returns why `memberTtl` is too short for a membership in which the gateway hosts actors. Undefined if it is not. */
+export function ttlProblem({ name, dialect, memberTtl = MIN_TTL_MS }: Memberships[number]): string | undefined {
+  if (!dialects[dialect].canEvictItself || memberTtl >= MIN_TTL_MS) return undefined;
+  const reason = 'otherwise Go members can be evicted when this gateway is killed';
+  return `memberships[].memberTtl of ${name} must be at least ${formatDuration(MIN_TTL_MS)}, ${reason}`;
 }
 
 export function unknownMembership(name: string, memberships: readonly Pick<MembershipConfig, 'name'>[]): string {

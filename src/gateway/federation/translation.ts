@@ -1,6 +1,6 @@
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { isRetryable, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
-import type { Dialect } from '../../member/dialects/index.ts';
+import type { Dialect, GrainErrorInfo } from '../../member/dialects/index.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import { whyNotProtobuf } from '../transcode/foreign-message.ts';
 
@@ -92,7 +92,7 @@ export class Translation {
     const read = home.grain.readReply(reply.typeName, reply.data);
     if (callers === home) return copyOf(reply);
     if ('error' in read) {
-      if (canReadErrors()) return new EncodedMessage(callers.grain.errorTypeName, callers.grain.encodeError(read.error));
+      if (canReadErrors()) return new EncodedMessage(callers.grain.errorTypeName, callers.grain.encodeError(withRetryable(read.error)));
       throw new ProtogateError('GRAIN_FAILED', read.error.message || read.error.reason);
     }
     if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)));
@@ -131,6 +131,11 @@ export class Translation {
   isError({ typeName }: EncodedMessage): boolean {
     return typeName === this.#options.callers.grain.errorTypeName;
   }
+}
+
+/** C# errors have no metadata. Go callers can then read `retryable` from errors of both clusters in the same way. */
+function withRetryable(error: GrainErrorInfo): GrainErrorInfo {
+  return isRetryable(error.reason) ? { ...error, metadata: { retryable: 'true', ...error.metadata } } : error;
 }
 
 function copyOf({ typeName, data, serializerId }: EncodedMessage): EncodedMessage {

@@ -14,6 +14,7 @@ export { PublishWindow, type PublishWindowOptions } from './publish-window.ts';
 export { QueueGroup, type QueueGroupOptions } from './queue-group.ts';
 export { ReplySubjects, type ReplySubjectsOptions } from './reply-subjects.ts';
 export { type CallOf, RequestBridge, type RequestBridgeCounts, type RequestBridgeOptions } from './request-bridge.ts';
+export { noReply, Requester } from './requester.ts';
 export { type EndpointStats, MicroService, type MicroServiceOptions } from './service.ts';
 export { DeadLetterQueue } from './streams/dead-letter-queue.ts';
 export type { StreamLease } from './streams/stream-consumer.ts';

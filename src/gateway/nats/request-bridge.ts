@@ -7,7 +7,7 @@ import type { CallCapacity, Permit } from '../api/call-capacity.ts';
 import type { OutcomeCode } from '../api/call-counts.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ClusterClient, ContentType, GrainReply } from '../api/cluster-client.ts';
-import { grainReason } from '../api/grain-reason.ts';
+import { grainMetadata, grainReason } from '../api/grain-reason.ts';
 import { ApiMetrics } from '../api/metrics.ts';
 import { ObservedCall } from '../api/observed-call.ts';
 import type { PartStatus } from '../api/readiness.ts';
@@ -371,7 +371,7 @@ export class RequestBridge {
     else if (replySubject) this.#logger.warn(key, fields, `a call over NATS failed: ${problem}`);
     else this.#logger.warn(key, fields, `a message over NATS was lost: ${problem}`);
     if (!replySubject || !this.#errorReplies) return code;
-    const { headers, body } = errorReply(error);
+    const { headers, body } = errorReply(error, request.isFromGateway ? grainMetadata(error) : undefined);
     if (request.traceparent !== undefined) headers.append('traceparent', request.traceparent);
     this.#publish(pending, body, headers);
     return code;
@@ -402,7 +402,7 @@ export class RequestBridge {
   }
 }
 
-function errorReply(problem: ApiError): { readonly headers: Headers; readonly body: Uint8Array } {
+function errorReply(problem: ApiError, metadata?: object): { readonly headers: Headers; readonly body: Uint8Array } {
   const { code, retryable } = problem;
   const text = printable(problem.textForCaller);
   const reason = grainReason(problem);
@@ -414,7 +414,10 @@ function errorReply(problem: ApiError): { readonly headers: Headers; readonly bo
   headers.append('Content-Type', 'application/json');
   // JetStream publishers look only for this object. Without it, they would believe that a stream has stored their message.
   const error = { code: number, err_code: 0, description: text };
-  return { headers, body: UTF8.encode(JSON.stringify({ code, message: text, retryable, reason: reason && printable(reason), error })) };
+  return {
+    headers,
+    body: UTF8.encode(JSON.stringify({ code, message: text, retryable, reason: reason && printable(reason), metadata, error })),
+  };
 }
 
 function costOf({ data, headerBytes = 0 }: Message): number {

@@ -21,6 +21,12 @@ interface BucketOptions {
   readonly storage?: 'file' | 'memory';
   /** Used when the bucket is created: number of servers that store it, 1 to 5. @default 1 */
   readonly replicas?: number;
+  /**
+   * The server deletes a state this long after its last change, in ms. An existing bucket must have the same TTL. A `StoredState` does not notice
+   * the deletion: its next `save` fails with STATE_CONFLICT.
+   * @default 0 = never
+   */
+  readonly ttlMs?: number;
   /** Time limit of one request. @default 5000 */
   readonly timeoutMs?: number;
   /**
@@ -88,7 +94,7 @@ export class NatsStore implements Persistence {
 
   /**
    * Waits for the connection, finds or creates the bucket, and logs its durability. Rejects with UNREACHABLE (no JetStream, no reply),
-   * CONFIG_INVALID (the bucket has a TTL), or the signal's reason.
+   * CONFIG_INVALID (the bucket has another TTL), or the signal's reason.
    */
   static async open(options: NatsStoreOptions, signal?: AbortSignal): Promise<NatsStore> {
     const store = new NatsStore(options);
@@ -225,8 +231,8 @@ export class NatsStore implements Persistence {
   }
 
   async #findOrCreate(): Promise<Bucket> {
-    const { bucket, storage = 'file', replicas = 1 } = this.#options;
-    const open = () => findOrCreateBucket(this.#connection, bucket, this.#timeoutMs, { storage, replicas });
+    const { bucket, storage = 'file', replicas = 1, ttlMs = 0 } = this.#options;
+    const open = () => findOrCreateBucket(this.#connection, bucket, this.#timeoutMs, { storage, replicas, ttl: ttlMs });
     const kv = await open().catch((error: unknown) => {
       // Another process created the bucket at the same time, so it exists now.
       if (CREATED_CONCURRENTLY.has(jetstreamErrorCode(error) ?? 0)) return open();
@@ -235,8 +241,11 @@ export class NatsStore implements Persistence {
       throw error;
     });
     const status = await kv.status();
-    if (status.ttl > 0)
-      throw new ProtogateError('CONFIG_INVALID', `NATS bucket ${bucket} deletes state after ${status.ttl} ms: create it without a TTL`);
+    if (status.ttl !== ttlMs) {
+      const problem = status.ttl === 0 ? 'has no TTL' : `deletes state after ${status.ttl} ms`;
+      const remedy = ttlMs === 0 ? 'create it without a TTL' : `change its TTL to ${ttlMs} ms, or use another bucket`;
+      throw new ProtogateError('CONFIG_INVALID', `NATS bucket ${bucket} ${problem}: ${remedy}`);
+    }
     this.#logDurability(status);
     return kv;
   }

@@ -100,6 +100,18 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     },
   },
   {
+    name: 'a program in a cluster without other members, for another cluster',
+    build: async (system) => {
+      const [home, callers] = [system.name(), system.name()];
+      await system.member(callers, ['hello.Counter'], csharp);
+      return system.config([system.membership(home), system.membership(callers, csharp)], {
+        nats: { url: system.servers.nats.url, prefix: `grain-${home}` },
+        programs: [{ kind: 'Hello', in: home }],
+        federation: [{ kind: 'Hello', from: home, to: [callers] }],
+      });
+    },
+  },
+  {
     name: 'a static member list',
     build: async (system) => {
       const cluster = system.name();

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf';
+import { pythonPackages } from '../../../demo/python.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
-import { pythonPackages } from '../../project/examples/python.ts';
 import { SHOP_FILES, withFolder } from '../schemas/shop.ts';
 
 const FOLDER = join(PACKAGE_FOLDER, 'test/gateway/transcode/python');

@@ -40,7 +40,7 @@ export async function findOrCreateBucket(
   connection: NatsConnection,
   name: string,
   timeoutMs: number,
-  settings: Pick<BucketStatus, 'storage' | 'replicas'>,
+  settings: BucketStatus,
 ): Promise<Bucket> {
   // A replica can reply to a direct read with an old value, and the next update would fail.
   const options = { ...settings, history: 1, allow_direct: false } as Partial<KvOptions>;

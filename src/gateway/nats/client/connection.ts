@@ -178,8 +178,8 @@ export class NatsConnection {
     if (!this.connected) ended.throwIfAborted();
   }
 
-  /** Never throws. Messages that cannot be sent are dropped and counted. */
-  publish(subject: string, data: Uint8Array, headers?: Headers): PublishResult {
+  /** Never throws. Messages that cannot be sent are dropped and counted. @param reply the reply subject of a request */
+  publish(subject: string, data: Uint8Array, headers?: Headers, reply?: string): PublishResult {
     const socket = this.#socket;
     if (socket === undefined || socket.isClosed()) {
       this.#dropped++;
@@ -191,7 +191,7 @@ export class NatsConnection {
       return 'dropped';
     }
     try {
-      (socket as Socket).publish(subject, data, headers && { headers });
+      (socket as Socket).publish(subject, data, { headers, reply });
       return 'sent';
     } catch (error) {
       if (natsErrorCode(error) === 'TOO_LARGE') return 'too-large';

@@ -1,4 +1,4 @@
-import { headers, type MsgHdrs } from 'nats';
+import { headers, type MsgHdrs, MsgHdrsImpl } from 'nats';
 
 /** A message from NATS. */
 export interface Message {
@@ -28,6 +28,18 @@ export interface Headers extends Iterable<[name: string, values: string[]]> {
 
 export function createHeaders(): Headers {
   return headers();
+}
+
+/** Takes linear time, unlike `append`, and checks nothing. The names must be valid and different, and the values must have no line break. */
+export function headersFrom(entries: Iterable<readonly [name: string, value: string]>): Headers {
+  const created = new MsgHdrsImpl();
+  for (const [name, value] of entries) created.headers.set(name, [value]);
+  return created;
+}
+
+/** Whether the server itself has replied to a request, because its subject has no subscriber. */
+export function isNoResponders({ data, headers }: Message): boolean {
+  return data.length === 0 && (headers as MsgHdrs | undefined)?.code === 503;
 }
 
 /** Encodes headers that are sent many times. Do not change them afterwards. The library would encode them for every message. */

@@ -1,0 +1,79 @@
+import { randomUUID } from 'node:crypto';
+import { ProtogateError } from '../../common/errors.ts';
+import { SlotTable } from '../../member/actor/slot-table.ts';
+import type { NatsConnection } from './client/connection.ts';
+import { type Headers, isNoResponders, type Message } from './client/message.ts';
+
+interface PendingRequest {
+  readonly subject: string;
+  readonly timer: NodeJS.Timeout;
+  readonly resolve: (reply: Message) => void;
+  readonly reject: (error: ProtogateError) => void;
+}
+
+/**
+ * Sends NATS requests. A request stays pending during a reconnect, because its receiver may still be working on it, and its reply can arrive on
+ * the new connection. The client library would end the request with the connection.
+ */
+export class Requester {
+  readonly #connection: NatsConnection;
+  readonly #inbox = `_INBOX.${randomUUID().replaceAll('-', '')}.`;
+  readonly #pending = new SlotTable<PendingRequest>();
+  #isClosed = false;
+
+  /** The subscription for the replies ends with the connection. */
+  constructor(connection: NatsConnection) {
+    this.#connection = connection;
+    connection.subscribe(`${this.#inbox}*`, (reply) => this.#onReply(reply));
+    connection.onPublishRefused((subject) => this.#onRefused(subject));
+  }
+
+  /**
+   * Resolves with the first reply. The caller limits the number of pending requests.
+   * @throws ProtogateError TIMEOUT; UNREACHABLE (no connection, no subscriber); DENIED (NATS permissions); TOO_LARGE (`max_payload`); STOPPED
+   */
+  request(subject: string, data: Uint8Array, headers: Headers, timeoutMs: number): Promise<Message> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new ProtogateError('STOPPED', 'the gateway is stopping');
+      const timer = setTimeout(() => this.#take(id)?.reject(noReply(subject, timeoutMs)), timeoutMs);
+      const id = this.#pending.add({ subject, timer, resolve, reject });
+      const result = this.#connection.publish(subject, data, headers, this.#inbox + id);
+      if (result === 'sent') return;
+      this.#take(id);
+      throw result === 'too-large'
+        ? new ProtogateError('TOO_LARGE', `the request to ${subject} exceeds max_payload of the NATS server`)
+        : new ProtogateError('UNREACHABLE', `the request to ${subject} was not sent: NATS is not connected, or reads too slowly`);
+    });
+  }
+
+  /** Rejects all pending and later requests with STOPPED. */
+  close(): void {
+    this.#isClosed = true;
+    for (const [id, { subject }] of this.#pending.entries())
+      this.#take(id)?.reject(new ProtogateError('STOPPED', `the gateway is stopping; the request to ${subject} may have been handled`));
+  }
+
+  #onReply(reply: Message): void {
+    const request = this.#take(Number(reply.subject.slice(this.#inbox.length)));
+    if (request === undefined) return;
+    if (isNoResponders(reply)) request.reject(new ProtogateError('UNREACHABLE', `${request.subject} has no subscriber`));
+    else request.resolve(reply);
+  }
+
+  #onRefused(subject: string): void {
+    const text = `the NATS server does not permit the gateway to publish to ${subject}: add the permission to its NATS user`;
+    for (const [id, request] of this.#pending.entries())
+      if (request.subject === subject) this.#take(id)?.reject(new ProtogateError('DENIED', text));
+  }
+
+  #take(id: number): PendingRequest | undefined {
+    const request = this.#pending.take(id);
+    clearTimeout(request?.timer);
+    return request;
+  }
+}
+
+/** The error of a request that was sent. */
+export function noReply(subject: string, timeoutMs: number): ProtogateError {
+  return new ProtogateError('TIMEOUT', `no reply from ${subject} within ${Math.round(timeoutMs)} ms; the request may have been handled`);
+}

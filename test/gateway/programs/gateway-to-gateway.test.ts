@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
+import { Hello } from '../../../demo/gen/hello_pb.ts';
+import { type Cluster, defineGrain } from '../../../src/index.ts';
+import { failing } from '../federation/fixture.ts';
+import { ProgramSystem, type TestProgram } from './fixture.ts';
+
+/** Replies with its identity and the headers that it has received. */
+const mirror = defineGrain({
+  service: Hello,
+  create: ({ identity }) => ({ sayHello: (_, { headers }) => ({ message: JSON.stringify({ identity, headers }) }) }),
+});
+
+describe('a program that is another gateway', () => {
+  let system: ProgramSystem;
+  let csharp: Cluster;
+  let go: Cluster;
+  let slow: TestProgram;
+
+  // Callers use the gateway `east`. The actors are behind the gateway `grain`, in the cluster `west`.
+  before(async () => {
+    system = await ProgramSystem.start();
+    slow = await system.program('actor.Slow.>');
+    await system.join('west', 'go', [mirror, failing]);
+    const toWest = (kind: string, name: string) => ({ kind, in: name, subject: 'grain.{kind}.{identity}.{method}' });
+    const west = system.membership('west', 'go');
+    await Promise.all([
+      system.gateway('east', {
+        memberships: [system.membership('east-cs', 'csharp'), system.membership('east-go', 'go')],
+        programs: [
+          ...['Hello', 'Failing', 'Slow', 'Counter'].map((kind) => toWest(kind, 'east-cs')),
+          { ...toWest('Failing', 'east-go'), contentType: 'application/protobuf', reentrant: true },
+          { kind: 'Hello', in: 'east-go', subject: 'guarded.Hello.{identity}.{method}' },
+        ],
+      }),
+      system.gateway('grain', {
+        memberships: [west],
+        programs: [
+          { kind: 'Slow', in: 'west' },
+          { kind: 'Counter', in: 'west', subject: 'east.Counter.{identity}.{method}' },
+        ],
+      }),
+      system.gateway('guarded', { memberships: [west], access: [{ door: 'nats', subject: 'guarded.Hello.a.*', headers: ['Tenant'] }] }),
+    ]);
+    [csharp, go] = await Promise.all([system.join('east-cs', 'csharp'), system.join('east-go', 'go')]);
+  });
+  after(() => system.close());
+
+  const received = async (cluster: Cluster, identity: string, headers = {}) =>
+    JSON.parse((await HelloClient.of(cluster, identity).sayHello({}, { headers })).message);
+
+  it('calls the actor with the same identity', async () => {
+    for (const identity of ['a', '_', 'a.b *', ' Zürich\n', '%41']) assert.equal((await received(csharp, identity)).identity, identity);
+  });
+
+  it('passes on the headers of the caller with their names', async () => {
+    const headers = { tenant: 'north', 'x-user': 'Jörg', 'Idempotency-Key': '7', traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` };
+    const passed = 'Hello in east-cs to grain.Hello.{identity}.{method}';
+    assert.deepEqual((await received(csharp, 'a', headers)).headers, { ...headers, 'protogate-passed': passed });
+  });
+
+  it('passes on only the headers that its access rules allow', async () => {
+    assert.equal((await received(go, 'a', { tenant: 'north', 'X-User': 'Ann' })).headers.tenant, 'north');
+    await assert.rejects(received(go, 'a', { role: 'admin' }), {
+      reason: 'DENIED',
+      message: /with the headers role \(access\[\].headers\)/,
+    });
+    await assert.rejects(received(go, 'b'), { reason: 'DENIED', message: 'DENIED: no access rule allows guarded.Hello.b.SayHello' });
+    // The header of gateways does not change the identity that the rule has allowed.
+    const { message } = await system.request('guarded.Hello.a.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'b' });
+    assert.equal(JSON.parse(String(message)).identity, 'a');
+  });
+
+  it('keeps the typed errors of the actor', async () => {
+    const error = { name: 'GrainError', reason: 'OUT_OF_STOCK', message: 'no more books', retryable: false };
+    await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
+    await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { isbn: '42', retryable: 'false' } });
+    const direct = await system.request('grain.Failing.a.Fail');
+    assert.deepEqual(direct, { code: 'GRAIN_FAILED', reason: 'OUT_OF_STOCK', message: 'OUT_OF_STOCK: no more books', retryable: false });
+    assert.deepEqual(await system.request('east.Failing.a.Fail', {}, { 'Grain-Membership': 'east-cs' }), direct);
+  });
+
+  it('keeps the deadline', async () => {
+    const [{ timeoutMs }] = await Promise.all([slow.reply(), system.request('east.Slow.a.Sleep', {}, { 'Grain-Timeout': '20s' })]);
+    assert.ok(timeoutMs > 10_000 && timeoutMs < 20_000, String(timeoutMs));
+    await assert.rejects(SlowClient.of(csharp, 'a').sleep({}, { headers: { 'Grain-Timeout': '1s' } }), { reason: 'TIMEOUT' });
+    assert.ok((await slow.reply()).timeoutMs < 1000);
+  });
+
+  it('keeps the error codes of the other gateway', async () => {
+    await slow.stop();
+    const error = { code: 'UNREACHABLE', message: 'actor.Slow.b.Sleep has no subscriber', retryable: true };
+    assert.deepEqual(await system.request('east.Slow.b.Sleep'), error);
+  });
+
+  it('refuses a loop at once, and names its entries', async () => {
+    const message =
+      /in a loop.*: Counter in east-cs to grain.Counter.{identity}.{method}, Counter in west to east.Counter.{identity}.{method}\./;
+    await assert.rejects(CounterClient.of(csharp, 'a').current(), { reason: 'NO_SUCH_KIND', message });
+  });
+});

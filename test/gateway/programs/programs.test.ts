@@ -1,0 +1,336 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { pack, unpack } from 'msgpackr';
+import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
+import { HelloRequestSchema, HelloResponseSchema } from '../../../demo/gen/hello_pb.ts';
+import { type Cluster, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import { metricsOf, natsHeaders, ProgramSystem, type TestProgram } from './fixture.ts';
+
+let system: ProgramSystem;
+before(async () => {
+  system = await ProgramSystem.start();
+});
+after(() => system.close());
+
+describe('a program in a C# cluster', () => {
+  let gateway: RunningGateway;
+  let csharp: Cluster;
+  let go: Cluster;
+  let hello: TestProgram;
+  let counter: TestProgram;
+
+  before(async () => {
+    [hello, counter] = await Promise.all([system.program('actor.Hello.>'), system.program('counter.>')]);
+    const dotnet = system.membership('dotnet', 'csharp');
+    gateway = await system.gateway('grain', {
+      memberships: [dotnet, system.membership('go', 'go')],
+      programs: [
+        { kind: 'Hello', in: 'dotnet' },
+        {
+          kind: 'hello.Counter',
+          in: 'dotnet',
+          subject: 'counter.{method}.{identity}',
+          reentrant: true,
+          contentType: 'application/msgpack',
+        },
+        { kind: 'Failing', in: 'dotnet', contentType: 'application/protobuf' },
+        { kind: 'Slow', in: 'dotnet', timeout: '300ms' },
+      ],
+      federation: ['Hello', 'Failing'].map((kind) => ({ kind, from: 'dotnet', to: ['go'] })),
+      limits: { maxPayload: '64KiB' },
+    });
+    // The gateway `other` has no programs, and is only a client.
+    const other = system.gateway('other', { memberships: [dotnet] });
+    [csharp, go] = await Promise.all([system.join('dotnet', 'csharp'), system.join('go', 'go'), other]);
+  });
+
+  const greet = (cluster: Cluster, identity: string, options = {}) => HelloClient.of(cluster, identity).sayHello({ name: 'Ann' }, options);
+
+  it('gets each call as a request with the message and headers, and its reply is the output', async () => {
+    const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
+    const reserved = { 'Grain-Identity': 'forged', 'grain-method': 'forged', 'Nats-Expected-Stream': 'X', accept: 'text/html' };
+    const call = greet(csharp, 'Roger 1.0', { headers: { tenant: 'north', traceparent, ...reserved } });
+    const { subject, text, headers, timeoutMs } = await hello.reply({ message: 'Hi' });
+    assert.equal((await call).message, 'Hi');
+    assert.deepEqual([subject, text], ['actor.Hello.Roger%201%2E0.SayHello', '{"name":"Ann"}']);
+    assert.deepEqual(headers, {
+      ...{ 'Grain-Kind': 'Hello', 'Grain-Identity': 'Roger 1.0', 'Grain-Method': 'SayHello', 'Grain-Membership': 'dotnet' },
+      ...{ 'Grain-Timeout': `${timeoutMs}ms`, 'Grain-Attempt': '1', 'Content-Type': 'application/json', tenant: 'north', traceparent },
+      'protogate-passed': 'Hello in dotnet to actor.Hello.{identity}.{method}',
+    });
+    assert.ok(timeoutMs > 1000 && timeoutMs <= 4500, String(timeoutMs));
+  });
+
+  it('is called by members of another cluster, and over NATS and HTTP', async () => {
+    const url = `http://${gateway.addresses.http}/v1/grains/Hello/a`;
+    const post = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' };
+    for (const call of [
+      () => greet(go, 'a'),
+      () => system.request('grain.Hello.a.SayHello'),
+      async () => (await (await fetch(`${url}/SayHello`, post)).json()) as Record<string, unknown>,
+    ]) {
+      const [{ message }] = await Promise.all([call(), hello.reply({ message: 'Hi' })]);
+      assert.equal(message, 'Hi');
+    }
+    const { pid } = (await (await fetch(url)).json()) as { pid: { address: string } };
+    assert.equal(pid.address, gateway.addresses.memberships['dotnet']);
+  });
+
+  it('gets one request of an identity at a time, in order, and requests of other identities meanwhile', async () => {
+    await Promise.all([greet(csharp, 'ordered'), hello.reply()]);
+    const calls = ['1', '2', '3'].map((name) => HelloClient.of(csharp, 'ordered').sayHello({ name }));
+    for (const name of ['1', '2', '3']) {
+      const request = await hello.next();
+      assert.equal(request.text, `{"name":"${name}"}`);
+      const [, { subject }] = await Promise.all([greet(csharp, 'other'), hello.reply()]);
+      assert.equal(subject, 'actor.Hello.other.SayHello');
+      request.reply({ message: name });
+    }
+    assert.deepEqual(
+      (await Promise.all(calls)).map(({ message }) => message),
+      ['1', '2', '3'],
+    );
+  });
+
+  it('gets several requests of an identity at a time if it is reentrant, here as MessagePack', async () => {
+    const calls = [1n, 2n ** 60n].map((delta) => CounterClient.of(csharp, 'a').increment({ delta }));
+    const requests = [await counter.next(), await counter.next()];
+    assert.deepEqual([requests[0]!.subject, requests[0]!.headers['Grain-Kind']], ['counter.Increment.a', 'hello.Counter']);
+    for (const request of requests.reverse()) request.reply(pack({ value: unpack(request.data).delta }));
+    assert.deepEqual(
+      (await Promise.all(calls)).map(({ value }) => value),
+      [1n, 2n ** 60n],
+    );
+  });
+
+  it('can use protobuf, and an invalid reply does not reach the caller', async () => {
+    const failing = await system.program('actor.Failing.>');
+    const call = FailingClient.of(go, 'a').fail({ name: 'Ann' });
+    const { data } = await failing.reply(toBinary(HelloResponseSchema, create(HelloResponseSchema, { message: 'Hi' })));
+    assert.deepEqual([fromBinary(HelloRequestSchema, data).name, (await call).message], ['Ann', 'Hi']);
+    const invalid = assert.rejects(FailingClient.of(go, 'a').fail({}), { reason: 'GRAIN_FAILED', message: /not valid protobuf/ });
+    await Promise.all([invalid, failing.reply(Uint8Array.of(0x0a, 5))]);
+    await failing.stop();
+  });
+
+  const errors: [what: string, headers: Record<string, string>, body: string, reason: string, message: string, retryable: boolean][] = [
+    ['a NATS service', { 'Nats-Service-Error': 'sold out', 'Nats-Service-Error-Code': '409' }, '', '409', 'sold out', false],
+    ['a busy NATS service', { 'nats-service-error': 'busy', 'nats-service-error-code': '503' }, '', '503', 'busy', true],
+    ['Grain-Error', { 'Grain-Error': 'SOLD_OUT' }, 'no tea\nleft', 'SOLD_OUT', 'no tea left', false],
+    ['Grain-Error with JSON', { 'Grain-Error': 'SOLD_OUT' }, '{"message":"no \\ud800"}', 'SOLD_OUT', 'no \ufffd', false],
+    ['only a code', { 'Grain-Error': 'SOLD_OUT', 'Nats-Service-Error-Code': '409' }, '', 'SOLD_OUT', 'SOLD_OUT', false],
+  ];
+  for (const [what, headers, body, reason, message, retryable] of errors) {
+    it(`gives typed errors to all callers: ${what}`, async () => {
+      for (const cluster of [csharp, go])
+        await Promise.all([
+          assert.rejects(greet(cluster, 'e'), { name: 'GrainError', reason, message, retryable }),
+          hello.reply(body, headers),
+        ]);
+      const [error] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body, headers)]);
+      assert.deepEqual(error, { code: 'GRAIN_FAILED', reason, message: `${reason}: ${message}`, retryable });
+    });
+  }
+
+  it('can reply with an error code of the NATS API', async () => {
+    const [error] = await Promise.all([system.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
+    assert.deepEqual(error, { code: 'DENIED', message: 'who?', retryable: false });
+  });
+
+  it('without a subscriber, all callers get UNREACHABLE with the subject', async () => {
+    const message = 'actor.Failing.a.Fail has no subscriber';
+    const error = { reason: 'UNREACHABLE', message: `UNREACHABLE: ${message}`, retryable: true };
+    await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
+    await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { retryable: 'true' } });
+    for (const prefix of ['grain', 'other'])
+      assert.deepEqual(await system.request(`${prefix}.Failing.a.Fail`), { code: 'UNREACHABLE', message, retryable: true });
+    assert.ok(
+      system.logger.lines.some((line) => line.level === 'warn' && line.message === `a call of a program failed: UNREACHABLE: ${message}`),
+    );
+  });
+
+  it('an invalid reply is GRAIN_FAILED, and neither callers nor the log get its values', async () => {
+    for (const [body, problem] of [
+      ['{"message":["secret"]}', /^the reply from actor.Hello.e.SayHello is invalid: message: expected string$/],
+      ['secret', /is invalid: the body is not valid JSON$/],
+    ] as const) {
+      const [{ code, message }] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body)]);
+      assert.equal(code, 'GRAIN_FAILED');
+      assert.match(String(message), problem);
+    }
+    assert.doesNotMatch(JSON.stringify(system.logger.lines), /secret/);
+  });
+
+  it('a call without a reply is TIMEOUT', async () => {
+    const slow = await system.program('actor.Slow.>');
+    const message = /^TIMEOUT: no reply from actor.Slow.a.Sleep within 300 ms/;
+    await assert.rejects(SlowClient.of(csharp, 'a').sleep({}), { reason: 'TIMEOUT', message, retryable: true });
+    assert.equal((await system.request('grain.Slow.b.Sleep', {}, { 'Grain-Timeout': '20s' }))['code'], 'TIMEOUT');
+    assert.ok(slow.waiting.every(({ timeoutMs }) => timeoutMs <= 300));
+  });
+
+  it('gets the deadline of the caller, also through another gateway and through federation', async () => {
+    const timeoutOf = async (call: Promise<unknown>) => (await Promise.all([hello.reply(), call]))[0].timeoutMs;
+    for (const prefix of ['grain', 'other']) {
+      const timeoutMs = await timeoutOf(system.request(`${prefix}.Hello.d.SayHello`, {}, { 'Grain-Timeout': '20s' }));
+      assert.ok(timeoutMs > 10_000 && timeoutMs <= 20_000, String(timeoutMs));
+    }
+    for (const cluster of [csharp, go]) assert.ok((await timeoutOf(greet(cluster, 'd', { headers: { 'Grain-Timeout': '3s' } }))) <= 3000);
+  });
+
+  it('gets no second request after a short deadline while it still works, and none whose deadline has passed', async () => {
+    const within = (timeout: string) => greet(csharp, 'busy', { headers: { 'Grain-Timeout': timeout }, timeoutMs: 30_000 });
+    const first = assert.rejects(within('200ms'), { reason: 'TIMEOUT', message: /may have been handled/ });
+    const request = await hello.next();
+    const patient = within('20s');
+    await Promise.all([first, assert.rejects(within('400ms'), { reason: 'TIMEOUT', message: /was not sent within 400 ms/ })]);
+    assert.deepEqual(hello.waiting, []);
+    request.reply();
+    const { timeoutMs } = await hello.reply({ message: 'last' });
+    assert.equal((await patient).message, 'last');
+    assert.ok(timeoutMs <= 19_700, 'the waiting time counts');
+    const [, { subject }] = await Promise.all([greet(csharp, 'other'), hello.reply()]);
+    assert.equal(subject, 'actor.Hello.other.SayHello');
+  });
+
+  it('gets identities that a header cannot contain in the escaped form', async () => {
+    for (const identity of ['a\r\nGrain-Method: x', ' a', 'Zürich', '>']) {
+      const [, { subject, headers }] = await Promise.all([greet(csharp, identity), hello.reply()]);
+      assert.equal(decodeURIComponent(subject.split('.')[2]!), identity);
+      assert.equal(headers['Grain-Identity'] ?? decodeURIComponent(headers['Grain-Identity-Escaped']!), identity);
+      assert.equal('Grain-Identity' in headers, identity === '>');
+    }
+  });
+
+  it('gets no request that NATS cannot carry', async () => {
+    await assert.rejects(greet(csharp, '.'.repeat(400)), { reason: 'BAD_REQUEST', message: /more than 1024 bytes/ });
+    for (const headers of [{ a: 'b\r\nGrain-Identity: admin' }, { 'a\r\nGrain-Identity': 'admin' }, { 'a:b': 'c' }, { '': 'a' }])
+      await assert.rejects(greet(csharp, 'a', { headers }), { reason: 'BAD_REQUEST', message: /cannot be sent over NATS/ });
+    await assert.rejects(HelloClient.of(csharp, 'a').sayHello({ name: 'x'.repeat(70_000) }), { reason: 'TOO_LARGE' });
+    await Promise.all([assert.rejects(greet(csharp, 'a'), { reason: 'TOO_LARGE' }), hello.reply({ message: 'x'.repeat(70_000) })]);
+  });
+
+  it('gets only valid calls of its methods', async () => {
+    const { grain } = csharp.dialect;
+    const reasonOf = async (message: EncodedMessage) => {
+      const { typeName, data } = (await csharp.request('a', 'hello.Hello', message)) as EncodedMessage;
+      const reply = grain.readReply(typeName, data);
+      return 'error' in reply && reply.error.reason;
+    };
+    assert.equal(await reasonOf(new EncodedMessage('hello.HelloRequest', new Uint8Array(0))), 'UNIMPLEMENTED');
+    assert.equal(await reasonOf(grain.encodeCall(7, 'hello.HelloRequest', new Uint8Array(0))), 'UNIMPLEMENTED');
+    assert.equal(await reasonOf(grain.encodeCall(0, 'hello.Add', Uint8Array.of(8, 1))), 'INVALID_ARGUMENT');
+    assert.equal(await reasonOf(grain.encodeCall(0, 'hello.HelloRequest', Uint8Array.of(0x0a, 5))), 'INVALID_ARGUMENT');
+    assert.deepEqual(hello.waiting, []);
+  });
+
+  it('cannot be reached through the reply subject of a NATS caller', async () => {
+    system.nats.publish('grain.Nobody.a.Method', '{}', { reply: 'actor.Hello.admin.SayHello' });
+    await eventually(() =>
+      system.logger.lines.some(({ message }) => message.includes('reply subject actor.Hello.admin.SayHello is not allowed')),
+    );
+    assert.deepEqual(hello.waiting, []);
+  });
+
+  it('gets the messages of a stream with their idempotency key', async () => {
+    await (await system.nats.jetstreamManager()).streams.add({ name: 'GREETINGS', subjects: ['greetings'] });
+    const streams = [{ stream: 'GREETINGS', durable: 'd', route: { kind: 'Hello', identity: 's', method: 'SayHello' } }];
+    await system.gateway('streams', { memberships: [system.membership('dotnet', 'csharp')], streams });
+    system.nats.publish('greetings', '{}', { headers: natsHeaders({ 'Nats-Msg-Id': 'm1' }) });
+    assert.equal((await hello.reply()).headers['Nats-Msg-Id'], 'm1');
+  });
+
+  it('has metrics', async () => {
+    const metrics = await metricsOf(gateway);
+    const count = 'protogate_program_call_duration_seconds_count';
+    assert.match(metrics, new RegExp(`^${count}{membership="dotnet",kind="hello.Counter",code="OK"} 2$`, 'm'));
+    assert.match(metrics, new RegExp(`^${count}{membership="dotnet",kind="hello.Failing",code="UNREACHABLE"} 4$`, 'm'));
+  });
+});
+
+describe('gateways with programs', { concurrency: true }, () => {
+  const config = (name: string, rest: object = {}) => ({
+    memberships: [system.membership(name, 'go')],
+    programs: [{ kind: 'Hello', in: name, subject: `${name}-program.{identity}` }],
+    ...rest,
+  });
+
+  it('reject calls above limits.inFlight, also those of members, and leave room for other identities', async () => {
+    const program = await system.program('limited-program.*');
+    await system.gateway('limited', config('limited', { limits: { inFlight: 6 } }));
+    const client = await system.join('limited', 'go');
+    const call = (identity: string) => HelloClient.of(client, identity).sayHello({});
+    await Promise.all([call('a'), program.reply()]);
+    const admitted = Promise.all(Array.from({ length: 4 }, () => call('a')));
+    const first = await program.next();
+    await assert.rejects(call('a'), { reason: 'SHED', retryable: true, message: /limits.inFlight/ });
+    await Promise.all([call('b'), program.reply()]);
+    first.reply();
+    for (let i = 0; i < 3; i++) await program.reply();
+    await admitted;
+  });
+
+  it('apply the access rules', async () => {
+    const program = await system.program('guarded-program.*');
+    await system.gateway('guarded', config('guarded', { access: [{ door: 'nats', subject: 'guarded.Hello.public.*' }] }));
+    assert.equal((await system.request('guarded.Hello.admin.SayHello'))['code'], 'DENIED');
+    const [, { subject }] = await Promise.all([system.request('guarded.Hello.public.SayHello'), program.reply()]);
+    assert.equal(subject, 'guarded-program.public');
+  });
+
+  it('stop idle actors, but none whose request is in flight', async () => {
+    const program = await system.program('idle-program.*');
+    const gateway = await system.gateway('idle', config('idle', { limits: { idleTimeout: '100ms' } }));
+    const isActive = async (identity: string) => (await gateway.clusters.where('Hello', identity, { peek: true })).status === 'OK';
+    const busy = system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1m' });
+    const request = await program.next();
+    await Promise.all([system.request('idle.Hello.done.SayHello'), program.reply()]);
+    await eventually(async () => !(await isActive('done')), { timeoutMs: 50_000 });
+    assert.ok(await isActive('busy'));
+    request.reply({ message: 'Hi' });
+    assert.deepEqual(await busy, { message: 'Hi' });
+  });
+
+  it('share the identities, and reply to the waiting calls before they leave', async () => {
+    const program = await system.program('shared-program.*');
+    const [first, second] = [await system.gateway('shared', config('shared')), await system.gateway('shared', config('shared'))];
+    const client = await system.join('shared', 'go');
+    const identities = Array.from({ length: 50 }, (_, i) => `user-${i}`);
+    const [leaving, staying] = [first, second].map(({ addresses }) => addresses.memberships['shared']);
+    const [here, there] = [leaving, staying].map((address) => identities.find((identity) => client.ownerOf(identity, 'Hello') === address));
+    await eventually(() => first.clusters.members().length === 2);
+    const call = (identity = here!) => HelloClient.of(client, identity).sayHello({});
+    await Promise.all([call(there), program.reply()]);
+    const calls = Promise.all([call(), call()]);
+    const request = await program.next();
+    // The second call has arrived when a later one has its reply.
+    await assert.rejects(HelloClient.of(client, here!).sayHello({}, { headers: { 'Grain-Timeout': 'never' } }), { reason: 'BAD_REQUEST' });
+    const drained = first.drain();
+    request.reply({ message: 'first' });
+    await program.reply({ message: 'second' });
+    assert.deepEqual(
+      (await calls).map(({ message }) => message),
+      ['first', 'second'],
+    );
+    await drained;
+    await Promise.all([call(), program.reply()]);
+    assert.equal(client.known(here!, 'Hello')?.address, staying);
+  });
+
+  it('host a kind as soon as its schema is in the bucket', async () => {
+    const program = await system.program('late-program.*');
+    const bucket = await system.nats.jetstream().views.kv('LATE');
+    await bucket.put('other.proto', 'syntax = "proto3"; service Other {}');
+    const gateway = await system.gateway('late', config('late', { schemas: [] }), { schemaBucket: 'LATE' });
+    await eventually(() => assert.match(gateway.status().memberships['late']!.detail, /does not host Hello yet|not a client/));
+    await bucket.put(
+      'hello.proto',
+      'syntax = "proto3"; message Text { string text = 1; } service Hello { rpc Say (Text) returns (Text); }',
+    );
+    await eventually(() => gateway.status().memberships['late']!.ready, { timeoutMs: 60_000 });
+    const [reply] = await Promise.all([system.request('late.Hello.a.Say'), program.reply({ text: 'Hi' })]);
+    assert.deepEqual(reply, { text: 'Hi' });
+  });
+});

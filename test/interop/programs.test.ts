@@ -1,0 +1,102 @@
+// Real C# and Go members, and a simulated Kotlin node, call a program. They also call each other through two gateways that share only NATS.
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { chooseSome } from '../chosen.ts';
+import { ProgramSystem, type TestProgram } from '../gateway/programs/fixture.ts';
+import { addressesIn, type Reply } from './federation-fixture.ts';
+import { KotlinNode } from './kotlin/kotlin-node.ts';
+
+const GO_PEERS = ['go-p2', 'go-s'] as const;
+const leftOut = chooseSome(1, GO_PEERS);
+
+for (const kind of GO_PEERS) {
+  describe(`programs with C# and ${kind} members`, { skip: leftOut(kind) || skipWithout('csharp', kind) }, () => {
+    let system: ProgramSystem;
+    let csharp: Peer;
+    let go: Peer;
+    let slow: TestProgram;
+
+    before(async () => {
+      system = await ProgramSystem.start({});
+      const consulUrl = system.consul.url;
+      [csharp, go, slow] = await Promise.all([
+        Peer.start({ kind: 'csharp', cluster: 'dotnet', consulUrl, kinds: ['Hello'], flags: ['--lookup', 'identity'] }),
+        Peer.start({ kind, cluster: 'go', consulUrl, kinds: ['Counter', 'Failing'], flags: ['--ttl', '15s'] }),
+        system.program('actor.Slow.>'),
+      ]);
+      await Promise.all([csharp.ready, go.ready]);
+      const through = (prefix: string, name: string, kinds: readonly string[]) => [
+        ...kinds.map((each) => ({ kind: each, in: name, subject: `${prefix}.{kind}.{identity}.{method}` })),
+        { kind: 'Slow', in: name, timeout: '20s' },
+      ];
+      await Promise.all([
+        system.gateway('east', {
+          memberships: [system.membership('dotnet', 'csharp')],
+          programs: through('grain', 'dotnet', ['Counter', 'Failing']),
+        }),
+        system.gateway('grain', { memberships: [system.membership('go', 'go')], programs: through('east', 'go', ['Hello']) }),
+      ]);
+      for (const peer of [csharp, go]) await eventually(async () => (await addressesIn(peer)).length === 2, { timeoutMs: 60_000 });
+    });
+    after(async () => {
+      assert.deepEqual([csharp.errorLines, go.errorLines], [[], []]);
+      await Promise.all([csharp.kill9(), go.kill9()]);
+      await system.close();
+    });
+
+    /** Uses the names that the code generator of the peer gives the kinds. */
+    const call = async (peer: Peer, name: string, type: string, json = {}): Promise<Reply> => {
+      const request = { kind: peer === csharp ? `hello.${name}` : name, identity: 'a', type: `hello.${type}`, json, timeoutMs: 30_000 };
+      const reply = await peer.call<Reply>('request', request, 60_000);
+      return { type: reply.type, json: reply.json };
+    };
+    const error = (json: object) => ({ type: 'cluster.GrainErrorResponse', json });
+
+    it('call each other through two gateways', async () => {
+      assert.deepEqual((await call(go, 'Hello', 'HelloRequest', { name: 'Go' })).json, { message: 'Hello Go from csharp' });
+      assert.deepEqual((await call(csharp, 'Counter', 'Add', { delta: 2 })).json, { value: '2' });
+      assert.deepEqual(await call(csharp, 'Failing', 'HelloRequest'), error({ code: 'FAILED_PRECONDITION', err: 'failing on purpose' }));
+    });
+
+    it('get the errors of a program as typed errors', async () => {
+      const fail = async (peer: Peer) => {
+        const body = '{"metadata":{"__proto__":"a","\\ud800":"\\udc00","number":1}}';
+        const replied = slow.reply(body, { 'Nats-Service-Error': 'sold out', 'Nats-Service-Error-Code': '409' });
+        return (await Promise.all([call(peer, 'Slow', 'SleepRequest'), replied]))[0];
+      };
+      assert.deepEqual(await fail(csharp), error({ code: '409', err: 'sold out' }));
+      const { reason, message, metadata } = (await fail(go)).json as { reason: string; message: string; metadata: Record<string, string> };
+      assert.deepEqual([reason, message, metadata['retryable'], metadata['\ufffd']], ['409', 'sold out', 'false', '\ufffd']);
+    });
+
+    it('a slow program gets the request once, although C# sends it again after 5 s', async () => {
+      const called = call(csharp, 'Slow', 'SleepRequest');
+      const request = await slow.next();
+      await eventually(() => system.logger.lines.some(({ message }) => message === 'dropped a duplicate request'), { timeoutMs: 15_000 });
+      request.reply();
+      assert.equal((await called).type, 'hello.Empty');
+      const [, { text }] = await Promise.all([call(csharp, 'Slow', 'SleepRequest', { millis: 1 }), slow.reply()]);
+      assert.equal(text, '{"millis":1}');
+    });
+  });
+}
+
+it('a Kotlin node calls a program in its own membership, and one in another cluster', async (t) => {
+  const [system, node] = await Promise.all([ProgramSystem.start({}), KotlinNode.start({ kinds: {} })]);
+  t.after(() => Promise.all([node.kill(), system.close()]));
+  const program = await system.program('actor.Hello.>');
+  const { addresses } = await system.gateway('grain', {
+    memberships: [system.membership('kotlin', 'classic'), system.membership('go', 'go')],
+    programs: ['kotlin', 'go'].map((name) => ({ kind: 'Hello', in: name })),
+    federation: [{ kind: 'Hello', from: 'go', to: ['kotlin'], as: 'go.Hello' }],
+  });
+  for (const [kind, membership] of [
+    ['Hello', 'kotlin'],
+    ['go.Hello', 'go'],
+  ]) {
+    const asked = node.ask(addresses.memberships['kotlin']!, `${kind}/a`, 'hello.HelloRequest', { name: 'Ann' });
+    const { text, headers } = await program.reply({ message: 'Hi' });
+    assert.deepEqual([text, headers['Grain-Membership'], (await asked).data], ['{"name":"Ann"}', membership, { message: 'Hi' }]);
+  }
+});
