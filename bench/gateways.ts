@@ -3,7 +3,7 @@ import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import { AckPolicy, connect, type NatsConnection } from 'nats';
 import { eventually, type NatsServer, type Peer } from '../src/kit/testkit/index.ts';
-import { callActors, IDENTITIES, IN_FLIGHT, withProcessorTime } from './members.ts';
+import { callActors, IDENTITIES, IN_FLIGHT, type Rate, withProcessorTime } from './members.ts';
 import { type Column, checkout, compiled, memoryOf, type Processes } from './processes.ts';
 import type { Group, Result, Row } from './rows.ts';
 
@@ -217,3 +217,47 @@ export function callsBetweenClusters(caller: 'csharp' | 'go-p'): Group<Caller, P
     ],
   };
 }
+
+interface ProgramCaller {
+  readonly call: (count: number, window: number) => Promise<Rate>;
+  /** Empty for the baseline. */
+  readonly gateways: readonly Peer[];
+}
+
+const toProgram = (name: string, text: string, window: number): Row<ProgramCaller> => ({
+  ...{ name: `program-${name}`, text, against: 'baseline', lessIsBetter: window === 1 },
+  run: ({ call, gateways }, count) =>
+    withProcessorTime(gateways, count, async () => {
+      const { medianMicros, requestsPerSecond } = await call(count, window);
+      return window === 1 ? medianMicros : requestsPerSecond;
+    }),
+});
+
+/** Calls from a C# member to a program, compared with bare NATS requests to the same program. */
+export const programs: Group<ProgramCaller, NatsServer> = {
+  async prepare(processes) {
+    const server = await processes.nats();
+    await processes.program('baseline', 'counter-program', server.url);
+    return server;
+  },
+  async start(column, processes, server) {
+    if (column === 'baseline') {
+      const caller = await processes.program(column, 'request-bare', server.url);
+      return { call: (count, window) => callActors(caller, count, window), gateways: [] };
+    }
+    if (!isGateway(column)) return undefined;
+    const member = await processes.member('csharp', false, column);
+    const gateway = await processes.gateway(column, {
+      memberships: [membership(processes, 'csharp', 'csharp', column)],
+      ...{ nats: { url: server.url, prefix: column }, schemas: [join(checkout(column), 'proto/demo')] },
+      programs: [{ kind: 'Counter', in: 'csharp', subject: 'counter.{identity}.{method}' }],
+    });
+    const call = (count: number, window: number) => callActors(member, count, window, { kind: 'hello.Counter' });
+    await eventually(() => call(IDENTITIES, IN_FLIGHT));
+    return { call, gateways: [gateway] };
+  },
+  rows: [
+    toProgram('latency', 'calls from C# to a program on NATS, one in flight, median in µs', 1),
+    toProgram('rate', `calls from C# to a program on NATS, ${IN_FLIGHT} in flight, per second`, IN_FLIGHT),
+  ],
+};

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { PACKAGE_FOLDER } from '../src/common/package.ts';
 import { availablePeers, ConsulServer } from '../src/kit/testkit/index.ts';
-import { callsBetweenClusters, requests, streamToCsharp, streamToOwnActor } from './gateways.ts';
+import { callsBetweenClusters, programs, requests, streamToCsharp, streamToOwnActor } from './gateways.ts';
 import { measure } from './measure.ts';
 import { actorsElsewhere, idleActors, messages, oneProcess } from './members.ts';
 import { COLUMNS, type Column, Processes } from './processes.ts';
@@ -27,7 +27,7 @@ function fail(problem: string): never {
 
 const GROUPS = [
   ...[oneProcess, idleActors, actorsElsewhere, messages],
-  ...[requests, streamToOwnActor, streamToCsharp, callsBetweenClusters('csharp'), callsBetweenClusters('go-p')],
+  ...[requests, streamToOwnActor, streamToCsharp, callsBetweenClusters('csharp'), callsBetweenClusters('go-p'), programs],
 ] as readonly Group[];
 const PAGE = join(PACKAGE_FOLDER, 'docs/PERFORMANCE.md');
 /** Other programs that ran when the measurement began. */

@@ -1,0 +1,10 @@
+// A program that is the actor `Counter`. It has no state, so that only the way of a request is measured.
+import { connect } from 'nats';
+import { serve } from './commands.ts';
+
+const nats = await connect({ servers: process.argv[2] as string });
+nats.subscribe('counter.>', {
+  callback: (_error, message) => void message.respond(`{"value":"${message.json<{ delta: string }>().delta}"}`),
+});
+await nats.flush();
+await serve({}, {});
