@@ -1,11 +1,13 @@
 // The demo starts a C# node and two Go nodes, each in its own cluster, and a gateway that is a member of all three clusters. Then the nodes
-// call virtual actors of the other clusters, and this program calls an actor over NATS and HTTP.
+// call virtual actors of the other clusters and a Python program, and this program calls an actor over NATS and HTTP.
 import { stripVTControlCharacters } from 'node:util';
 import { connect, headers } from 'nats';
 import { startGateway } from 'protogate';
-import { type DemoCluster, DemoSystem, offeredName } from '../src/cli/demo/system.ts';
+import { type DemoCluster, DemoSystem, offeredName, PROGRAM_KIND } from '../src/cli/demo/system.ts';
 import { stderrLogger } from '../src/common/stderr-logger.ts';
-import { eventually } from '../src/kit/testkit/index.ts';
+import { eventually, ManagedProcess } from '../src/kit/testkit/index.ts';
+import { inCheckout } from '../src/kit/testkit/programs.ts';
+import { pythonPackages } from './python.ts';
 
 function print(text = ''): void {
   process.stdout.write(`${process.stdout.isTTY ? text : stripVTControlCharacters(text)}\n`);
@@ -20,17 +22,25 @@ function table(rows: readonly (readonly string[])[]): void {
   for (const row of rows) print(`  ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ')}`.trimEnd());
 }
 
-async function callOtherClusters(clusters: readonly DemoCluster[]): Promise<void> {
+/** Starts the program that is a virtual actor, and returns its language. */
+async function startProgram(natsUrl: string): Promise<string> {
+  const skip = (reason: string) => print(`  A Node.js program replaces the Python program: ${reason}`);
+  const packages = await pythonPackages({ skip }, inCheckout('examples/python/requirements.txt'));
+  const [command, file] = packages === undefined ? [process.execPath, 'demo/hello.mjs'] : ['python3', 'demo/hello.py'];
+  program = await ManagedProcess.start(command, [inCheckout(file), natsUrl], { env: { PYTHONPATH: packages } });
+  return packages === undefined ? 'Node.js' : 'Python';
+}
+
+async function callOtherClusters(clusters: readonly DemoCluster[], language: string): Promise<void> {
   const rows = [['caller', 'actor in', 'reply', 'median time']];
-  for (const home of clusters) {
-    for (const caller of clusters) {
-      if (caller === home) continue;
-      const call = () => caller.sayHello(offeredName(home), 'Roger');
-      // The first calls can fail, because the node has not yet seen the gateway in Consul.
-      const reply = await eventually(call, { timeoutMs: 60_000 });
-      rows.push([caller.node, home.node, reply, `${(await medianMs(call)).toFixed(1)} ms`]);
-    }
-  }
+  const addRow = async (caller: DemoCluster, kind: string, home: string) => {
+    const call = () => caller.sayHello(kind, 'Roger');
+    // The first calls can fail, because the node has not yet seen the gateway in Consul.
+    const reply = await eventually(call, { timeoutMs: 60_000 });
+    rows.push([caller.node, home, reply, `${(await medianMs(call)).toFixed(1)} ms`]);
+  };
+  for (const home of clusters) for (const caller of clusters) if (caller !== home) await addRow(caller, offeredName(home), home.node);
+  for (const caller of [clusters[0]!, clusters.at(-1)!]) await addRow(caller, PROGRAM_KIND, language);
   table(rows);
 }
 
@@ -69,13 +79,15 @@ async function runDemo(): Promise<void> {
   await system.start(startGateway, stderrLogger(process.stderr, 'error'));
   const { clusters, missing, addresses } = system;
   for (const text of missing) print(`  ${text}`);
-  title("C# and Go nodes call each other's virtual actors");
-  await callOtherClusters(clusters);
+  const language = await startProgram(addresses.nats!);
+  title(`C# and Go nodes call each other's virtual actors, and a ${language} program that is one`);
+  await callOtherClusters(clusters, language);
   title('Programs that speak only NATS or HTTP call the same actors');
   await callOverNatsAndHttp(clusters, addresses.nats!, addresses.http!);
 }
 
-const system = new DemoSystem();
+const system = new DemoSystem(true);
+let program: ManagedProcess | undefined;
 let failed = false;
 try {
   await runDemo();
@@ -83,7 +95,7 @@ try {
   failed = true;
   print(`\nThe demo failed: ${(error as Error).stack}`);
 } finally {
-  await system.stop();
+  await Promise.all([system.stop(), program?.kill()]);
   print('\nAll processes have stopped.');
 }
 process.exit(failed ? 1 : 0);

@@ -10,6 +10,7 @@ const LONG = [
   'test/interop/matrix',
   'test/soak',
   'test/project/package',
+  'test/project/examples/nats',
   'test/interop',
   'test/member/cluster',
   'test/kit/testkit',

@@ -45,6 +45,8 @@ const standIns: readonly NodeOptions[] = [
 ];
 const kindsOf = ({ dialect }: NodeOptions) => (dialect === 'csharp' ? ['Counter', 'Hello'] : ['Hello']);
 const SCHEMAS = inCheckout('proto/demo');
+/** The kind of a program on NATS. Its actors live in the C# cluster, and it has this name in the other clusters too. */
+export const PROGRAM_KIND = 'hello.Hello';
 
 interface Part {
   stop(): Promise<unknown>;
@@ -58,6 +60,12 @@ export class DemoSystem {
   addresses: GatewayAddresses = { memberships: {} };
   readonly #parts: Promise<Part>[] = [];
   readonly #stopped = new AbortController();
+  readonly #hasProgram: boolean;
+
+  /** @param hasProgram whether all nodes can call the kind `PROGRAM_KIND`. The caller starts the program, which needs NATS */
+  constructor(hasProgram = false) {
+    this.#hasProgram = hasProgram;
+  }
 
   /** Starts all parts. Resolves when the gateway is ready. Call `stop` also if this fails. */
   async start(startGateway: StartGateway, logger: Logger, httpPort = 0): Promise<void> {
@@ -78,7 +86,7 @@ export class DemoSystem {
     const [nats, ...clusters] = await Promise.all([
       this.#startNats(),
       ...available.map(async ({ kind }) => this.#startNode(kind, (await consul!).url)),
-      ...replaced.map((cluster) => startStandIn(cluster)),
+      ...replaced.map((cluster) => startStandIn(cluster, this.#hasProgram)),
     ]);
     // The dashboard selects the first kind. This is Counter, as in the printed commands, if the C# cluster is the first one.
     clusters.sort((a, b) => a.dialect.localeCompare(b.dialect));
@@ -119,8 +127,15 @@ export class DemoSystem {
       ...cluster,
       provider: { consul: { url: consulUrl } },
       listen: '127.0.0.1:0',
-      sayHello: async (home, identity) =>
-        (await peer.call<{ json: { message: string } }>('request', { ...request, kind: home, identity })).json.message,
+      sayHello: async (home, identity) => {
+        const { type, json } = await peer.call<{ type: string; json: { message: string } }>('request', {
+          ...request,
+          kind: home,
+          identity,
+        });
+        if (type !== 'hello.HelloResponse') throw new Error(`${home} replied with ${JSON.stringify(json)}`);
+        return json.message;
+      },
     };
   }
 
@@ -136,12 +151,20 @@ export class DemoSystem {
       return { folder, stop: () => rm(folder, { recursive: true, force: true }) };
     });
     const file = join(folder, 'gateway.json');
+    const offer = (kind: string, from: string, as: string) => ({
+      kind,
+      from,
+      as,
+      to: clusters.map(({ name }) => name).filter((name) => name !== from),
+    });
+    const programs = this.#hasProgram ? [{ kind: PROGRAM_KIND, in: realNodes.csharp.name }] : [];
     const config = {
       memberships: clusters.map(({ name, dialect, listen, provider }) => ({ name, dialect, cluster: name, listen, provider })),
-      federation: clusters.map((home) => ({
-        ...{ kind: 'Hello', from: home.name, as: offeredName(home) },
-        to: clusters.filter((other) => other !== home).map(({ name }) => name),
-      })),
+      programs,
+      federation: [
+        ...clusters.map((home) => offer('Hello', home.name, offeredName(home))),
+        ...programs.map((program) => offer(program.kind, program.in, program.kind)),
+      ],
       ...(nats !== undefined && { nats: { url: nats } }),
       http: { listen: `127.0.0.1:${httpPort}` },
       schemas: [SCHEMAS],
@@ -168,12 +191,12 @@ function problemWith(server: 'consul' | 'nats-server'): string | undefined {
   }
 }
 
-async function startStandIn(cluster: NodeOptions): Promise<RunningCluster> {
+async function startStandIn(cluster: NodeOptions, hasProgram: boolean): Promise<RunningCluster> {
   const { name, dialect, node } = cluster;
   const kinds = kindsOf(cluster);
   const [port, gatewayPort] = [await freePort(), await freePort()];
   const offered = standIns.filter((other) => other !== cluster).map(offeredName);
-  const others = [{ address: `127.0.0.1:${gatewayPort}`, kinds: offered }];
+  const others = [{ address: `127.0.0.1:${gatewayPort}`, kinds: hasProgram ? [...offered, PROGRAM_KIND] : offered }];
   const member = new StandIn({ dialect, name, port, kinds, schema: SCHEMAS, others });
   await member.join();
   return {

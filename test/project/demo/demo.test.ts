@@ -5,17 +5,23 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
+import { pythonPackages } from '../../../demo/python.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.ts';
 import { eventually, ManagedProcess, skipWithout } from '../../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 
-it('the demo runs with only Node.js, Consul and nats-server', async () => {
-  const output = await runDemo('PROTOGATE_PEERS=none');
+it('the demo runs with only Node.js, Consul and nats-server', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'no-python-'));
+  t.after(() => rm(folder, { recursive: true }));
+  await writeFile(join(folder, 'python3'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  const output = await runDemo('PROTOGATE_PEERS=none', `PATH=${folder}:${process.env['PATH']}`);
   for (const line of [
     'No real C# and Go nodes: disabled by PROTOGATE_PEERS=none: unset it',
     'Go stand-in C# stand-in Hello Go stand-in from ts',
     'C# stand-in Go stand-in Hello C# stand-in from ts',
+    'C# stand-in Node.js Hello C# stand-in from node',
+    'Go stand-in Node.js Hello Go stand-in from node',
     'NATS grain.Hello.Roger.SayHello dotnet {"message":"Hello NATS from ts"}',
     'HTTP POST /v1/grains/Hello/Roger/SayHello go {"message":"Hello HTTP from ts"}',
   ])
@@ -23,7 +29,8 @@ it('the demo runs with only Node.js, Consul and nats-server', async () => {
   assert.doesNotMatch(output, /no other member/, 'warnings of the library would confuse new users');
 });
 
-it('the README shows the output of the demo', { skip: skipWithout('csharp', 'go-p2', 'go-s') }, async () => {
+it('the README shows the output of the demo', { skip: skipWithout('csharp', 'go-p2', 'go-s') }, async (t) => {
+  if ((await pythonPackages(t, join(PACKAGE_FOLDER, 'examples/python/requirements.txt'))) === undefined) return;
   const readme = await readFile(join(PACKAGE_FOLDER, 'README.md'), 'utf8');
   const [table] = /^caller .*?(?=\n```)/ms.exec(readme)!;
   const withoutTimes = (text: string) => text.replaceAll(/ +[\d.]+ ms$/gm, '');

@@ -36,3 +36,8 @@ it('the configuration in docs/kotlin.md is valid', async (t) => {
   const { memberships, federation } = await configIn('docs/kotlin.md', t);
   assert.deepEqual([memberships.length, federation.length], [2, 2]);
 });
+
+it('the configuration in docs/programs.md is valid', async (t) => {
+  const { programs, federation } = await configIn('docs/programs.md', t);
+  assert.deepEqual([programs.length, federation.length], [1, 1]);
+});

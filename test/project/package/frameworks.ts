@@ -3,8 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { lastLine } from '../../../demo/python.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { lastLine } from '../examples/python.ts';
 import type { ProjectWithPackage } from './installed-package.ts';
 
 /** Only a complete run of `npm test` sets this variable. It leaves out the tests that take long. */

@@ -1,22 +1,86 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
+import { connect, type NatsConnection } from 'nats';
+import { CACHE, lastLine, pythonPackages } from '../../../demo/python.ts';
 import { examplesFor } from '../../../src/cli/demo/examples.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ConsulServer, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { loadConfig, type RunningGateway, silentLogger, startGateway } from '../../../src/index.ts';
+import { ConsulServer, eventually, GatewayProcess, ManagedProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
-import { CACHE, lastLine, pythonPackages } from './python.ts';
+import { example, goModules, hasJq, natsTool } from './tools.ts';
 
-/** The version for which `nats micro` and the flags in examples/shell were tested. */
-const NATS_CLI = 'github.com/nats-io/natscli/nats@v0.3.0';
-/** Like interop/go/build.sh: do not download a newer toolchain. */
-const GO_ENV = { ...process.env, GOTOOLCHAIN: 'local', PATH: `${process.env['PATH']}${delimiter}/usr/local/go/bin` };
 const exec = promisify(execFile);
-const example = (path: string) => join(PACKAGE_FOLDER, 'examples', path);
+
+describe('the actors in examples/', () => {
+  let consul: ConsulServer;
+  let nats: NatsServer;
+  let gateway: RunningGateway;
+  let client: NatsConnection;
+
+  before(async () => {
+    [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
+    const { config } = await loadConfig({
+      file: example('programs.yaml'),
+      env: { CONSUL_URL: consul.url, NATS_URL: nats.url, HTTP_LISTEN: '127.0.0.1:0' },
+    });
+    gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
+    client = await connect({ servers: nats.url });
+    await mkdir(CACHE, { recursive: true });
+  });
+  after(async () => {
+    await Promise.all([gateway.close(), client.close()]);
+    await Promise.all([consul.stop(), nats.stop()]);
+  });
+
+  /** All programs use the same bucket. So each of them must also read the state of an earlier one. */
+  let sharedValue = 0;
+
+  /** @param reason of the error for a negative value */
+  async function check(reason: string | undefined, command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<void> {
+    const program = await ManagedProcess.start(command, args, { env: { NATS_URL: nats.url, ...env } });
+    const call = async (target: string, body = {}) =>
+      (await client.request(`grain.Counter.${target}`, JSON.stringify(body), { timeout: 30_000 })).json<Record<string, unknown>>();
+    try {
+      await eventually(async () => assert.deepEqual(await call('a.Current'), {}, program.log.join('\n')), { timeoutMs: 60_000 });
+      assert.deepEqual([await call('a.Increment', { delta: 2 }), await call('a.Increment')], [{ value: '2' }, { value: '2' }]);
+      const error = await call('a.Increment', { delta: -3 });
+      assert.deepEqual([error['code'], error['reason']], ['GRAIN_FAILED', reason]);
+      assert.deepEqual([await call('a.Current'), await call('a.Reset'), await call('a.Current')], [{ value: '2' }, {}, {}]);
+      assert.deepEqual(await call('shared.Increment', { delta: 1 }), { value: String(++sharedValue) });
+    } finally {
+      await program.kill();
+      await eventually(() =>
+        client.request('actor.Counter.a.Current').then(
+          () => false,
+          ({ code }) => code === '503',
+        ),
+      );
+    }
+  }
+
+  it('the Python actor works', async (context) => {
+    const packages = await pythonPackages(context, example('python/requirements.txt'));
+    if (packages !== undefined) await check('NEGATIVE', 'python3', [example('python/counter.py')], { PYTHONPATH: packages });
+  });
+
+  it('the Go actor works', async (context) => {
+    const env = await goModules(context);
+    if (env === undefined) return;
+    const folder = await mkdtemp(join(CACHE, 'go-'));
+    context.after(() => rm(folder, { recursive: true, force: true }));
+    await exec('go', ['build', '-p=2', '-o', folder, './counter'], { cwd: example('go'), env });
+    await check('NEGATIVE', join(folder, 'counter'), []);
+  });
+
+  it('the shell actor with the nats command works', async (context) => {
+    const path = await natsTool(context);
+    if (path !== undefined && (await hasJq(context))) await check(undefined, example('shell/counter.sh'), [], { PATH: path });
+  });
+});
 
 describe('the clients in examples/', () => {
   let consul: ConsulServer;
@@ -118,17 +182,6 @@ describe('the clients in examples/', () => {
   });
 });
 
-/** Downloads the Go modules and returns the environment for the build. Skips the test if that fails. */
-async function goModules(context: TestContext): Promise<NodeJS.ProcessEnv | undefined> {
-  try {
-    await exec('go', ['mod', 'download'], { cwd: example('go'), env: GO_ENV, timeout: 120_000 });
-    return GO_ENV;
-  } catch (error) {
-    context.skip(`Go 1.25 or nats.go is not available: ${lastLine(error)}`);
-    return undefined;
-  }
-}
-
 /** Runs a command of the .NET SDK for the C# example, and writes all files into the folder. */
 const dotnet = (command: string, folder: string, ...options: readonly string[]) =>
   // A build server would keep running after the test.
@@ -146,15 +199,4 @@ async function nugetPackages(context: TestContext, folder: string): Promise<bool
     context.skip(`the .NET 10 SDK or NATS.Net is not available: ${lastLine(error)}`);
     return false;
   }
-}
-
-/** Returns a PATH that contains the nats command. Builds it only on request, because that takes minutes. */
-async function natsTool(context: TestContext): Promise<string | undefined> {
-  const path = `${CACHE}${delimiter}${process.env['PATH']}`;
-  const isInstalled = () => path.split(delimiter).some((folder) => existsSync(join(folder, 'nats')));
-  if (!isInstalled() && process.env['PROTOGATE_NATS_CLI'] === 'build')
-    await exec('go', ['install', NATS_CLI], { env: { ...GO_ENV, GOBIN: CACHE } });
-  if (isInstalled()) return path;
-  context.skip('the nats command is not in the PATH: install it, or set PROTOGATE_NATS_CLI=build to build it with Go in a few minutes');
-  return undefined;
 }
