@@ -6,6 +6,7 @@ import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../
 import { HelloRequestSchema, HelloResponseSchema } from '../../../demo/gen/hello_pb.ts';
 import { type Cluster, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { failing } from '../federation/fixture.ts';
 import { metricsOf, natsHeaders, ProgramSystem, type TestProgram } from './fixture.ts';
 
 let system: ProgramSystem;
@@ -106,13 +107,13 @@ describe('a program in a C# cluster', () => {
   });
 
   it('can use protobuf, and an invalid reply does not reach the caller', async () => {
-    const failing = await system.program('actor.Failing.>');
+    const program = await system.program('actor.Failing.>');
     const call = FailingClient.of(go, 'a').fail({ name: 'Ann' });
-    const { data } = await failing.reply(toBinary(HelloResponseSchema, create(HelloResponseSchema, { message: 'Hi' })));
+    const { data } = await program.reply(toBinary(HelloResponseSchema, create(HelloResponseSchema, { message: 'Hi' })));
     assert.deepEqual([fromBinary(HelloRequestSchema, data).name, (await call).message], ['Ann', 'Hi']);
     const invalid = assert.rejects(FailingClient.of(go, 'a').fail({}), { reason: 'GRAIN_FAILED', message: /not valid protobuf/ });
-    await Promise.all([invalid, failing.reply(Uint8Array.of(0x0a, 5))]);
-    await failing.stop();
+    await Promise.all([invalid, program.reply(Uint8Array.of(0x0a, 5))]);
+    await program.stop();
   });
 
   const errors: [what: string, headers: Record<string, string>, body: string, reason: string, message: string, retryable: boolean][] = [
@@ -288,7 +289,9 @@ describe('gateways with programs', { concurrency: true }, () => {
     const request = await program.next();
     await Promise.all([system.request('idle.Hello.done.SayHello'), program.reply()]);
     await eventually(async () => !(await isActive('done')), { timeoutMs: 50_000 });
-    assert.ok(await isActive('busy'));
+    // An actor that is stopping would not get this call, and the error would be UNREACHABLE.
+    const { code } = await system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1s' });
+    assert.equal(code, 'TIMEOUT');
     request.reply({ message: 'Hi' });
     assert.deepEqual(await busy, { message: 'Hi' });
   });
@@ -299,15 +302,19 @@ describe('gateways with programs', { concurrency: true }, () => {
     const client = await system.join('shared', 'go');
     const identities = Array.from({ length: 50 }, (_, i) => `user-${i}`);
     const [leaving, staying] = [first, second].map(({ addresses }) => addresses.memberships['shared']);
-    const [here, there] = [leaving, staying].map((address) => identities.find((identity) => client.ownerOf(identity, 'Hello') === address));
+    const ownedBy = (address = '') => identities.filter((identity) => client.ownerOf(identity, 'Hello') === address);
+    const [[here, idle], [there]] = [ownedBy(leaving), ownedBy(staying)];
     await eventually(() => first.clusters.members().length === 2);
     const call = (identity = here!) => HelloClient.of(client, identity).sayHello({});
-    await Promise.all([call(there), program.reply()]);
+    for (const identity of [there, idle]) await Promise.all([call(identity), program.reply()]);
     const calls = Promise.all([call(), call()]);
     const request = await program.next();
     // The second call has arrived when a later one has its reply.
     await assert.rejects(HelloClient.of(client, here!).sayHello({}, { headers: { 'Grain-Timeout': 'never' } }), { reason: 'BAD_REQUEST' });
     const drained = first.drain();
+    const isActive = async (identity = '') => (await first.clusters.where('Hello', identity, { peek: true })).status === 'OK';
+    await eventually(async () => !(await isActive(idle)), { everyMs: 2 });
+    assert.ok(await isActive(here));
     request.reply({ message: 'first' });
     await program.reply({ message: 'second' });
     assert.deepEqual(
@@ -317,6 +324,22 @@ describe('gateways with programs', { concurrency: true }, () => {
     await drained;
     await Promise.all([call(), program.reply()]);
     assert.equal(client.known(here!, 'Hello')?.address, staying);
+  });
+
+  it('send no waiting call after an eviction, because another gateway activates the identity', async () => {
+    const program = await system.program('evicted-program.*');
+    const other = await system.join('evicted', 'csharp', [failing]);
+    const gateway = await system.gateway('evicted', config('evicted', { memberships: [system.membership('evicted', 'csharp')] }));
+    await eventually(() => other.members.length === 2);
+    const call = (name: string) => system.request('evicted.Hello.a.SayHello', { name }, { 'Grain-Timeout': '25s' });
+    const calls = [call('1'), call('2')];
+    const request = await program.next();
+    const { id, address } = gateway.clusters.members().find(({ self }) => self)!;
+    await fetch(`${system.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
+    await eventually(() => !gateway.status().memberships['evicted']!.ready, { timeoutMs: 20_000 });
+    request.reply({ message: 'first' });
+    assert.deepEqual(await calls[0], { message: 'first' });
+    assert.match(String((await calls[1])!['message']), /was not sent: the gateway has left the cluster/);
   });
 
   it('host a kind as soon as its schema is in the bucket', async () => {
