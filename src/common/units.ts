@@ -14,10 +14,10 @@ export const MAX_DURATION_MS = 2 ** 31 - 1;
 
 /**
  * Parses `300ms`, `5s`, `1.5s`, `2m`, `1h30m`. A number without a unit is ms.
- * @returns whole ms; undefined when the text is invalid, negative or above MAX_DURATION_MS
+ * @returns whole ms; undefined when the text is invalid, negative or above `maxMs`
  */
-export function parseDuration(value: string | number): number | undefined {
-  return within(MAX_DURATION_MS, typeof value === 'number' ? value : durationOf(value.trim()));
+export function parseDuration(value: string | number, maxMs = MAX_DURATION_MS): number | undefined {
+  return within(maxMs, typeof value === 'number' ? value : durationOf(value.trim()));
 }
 
 function durationOf(text: string): number | undefined {

@@ -287,12 +287,11 @@ export class GrainCaller implements ClusterClient {
         if (!isEviction(error)) throw expectsReply ? this.#checkKind(error, membership, kind, call) : error;
         received = await this.#requestAfterRejoin(call, message, sentMs);
       }
+      if (isProgram) this.#checkProgram(received, membership, kind, call);
+      this.#unresponsiveKinds.onReply(membership.name, kind);
       if (!(received instanceof EncodedMessage))
         throw new ProtogateError('GRAIN_FAILED', `${kind}/${call.identity} replied with a system message`);
       const reply = grain.readReply(received.typeName, received.data);
-      const ofProgram = isProgram && 'error' in reply ? errorForApis(reply.error) : undefined;
-      if (ofProgram !== undefined) throw this.#checkKind(ofProgram, membership, kind, call);
-      this.#unresponsiveKinds.onReply(membership.name, kind);
       if ('error' in reply) throw grainFailure(reply.error, `${kind}/${call.identity}`);
       if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
       const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
@@ -325,6 +324,13 @@ export class GrainCaller implements ClusterClient {
 
   #grainMessage(grain: Dialect['grain'], { index, input }: KindMethod, { contentType, body, isFromTemplate }: GrainCall): EncodedMessage {
     return grain.encodeCall(index, input, this.#transcoder.toProtobuf(input, contentType, body, isFromTemplate));
+  }
+
+  /** The actor of a program replies with an error if the program does not. Callers get it like an error of this gateway. @throws this error */
+  #checkProgram(received: unknown, membership: Membership, kind: string, call: GrainCall): void {
+    const reply = received instanceof EncodedMessage && membership.dialect.grain.readReply(received.typeName, received.data);
+    const error = reply && 'error' in reply && errorForApis(reply.error);
+    if (error) throw this.#checkKind(error, membership, kind, call);
   }
 
   /** Replaces the error of a request by KindUnresponsive if no actor of the kind replies. */
@@ -459,7 +465,8 @@ function notJoined(...memberships: readonly Membership[]): NotJoined {
 
 /** The message contains the reason too, because not every caller reads the field `reason`. */
 function grainFailure({ reason, message, metadata }: GrainErrorInfo, name: string): GrainError {
-  const text = [reason, withoutReason(message, reason)].filter((part) => part !== '').join(': ') || `${name} failed without a message`;
+  const text =
+    [...new Set([reason, withoutReason(message, reason)])].filter((part) => part !== '').join(': ') || `${name} failed without a message`;
   return new GrainError(reason, text, { metadata });
 }
 

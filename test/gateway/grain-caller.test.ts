@@ -246,7 +246,12 @@ it('waits until this process is a member, and counts the time of the wait', asyn
     };
     return {
       ...{ name, cluster, dialect: { grain: {} }, canReceive: () => true, repliesFor: () => false },
-      kinds: { hosts: (wanted: string) => cluster.joined && wanted === kind, withShortName: () => [], isForwarded: () => false },
+      kinds: {
+        hosts: (wanted: string) => cluster.joined && wanted === kind,
+        withShortName: () => [],
+        isForwarded: () => false,
+        isProgram: () => false,
+      },
       get status() {
         return { ready: cluster.joined, detail: 'not a member yet' };
       },

@@ -290,6 +290,9 @@ const federation = z.strictObject({
     .prefault(`${FEDERATION_TIMEOUT_MS}ms`),
 });
 
+/** Ten years. The NATS server deletes the states, so the limit of timers does not apply. */
+const MAX_TTL_MS = 87_600 * 3_600_000;
+
 const program = z.strictObject({
   kind: text().describe('Service in the schemas whose methods the program implements; full or short name'),
   in: text().describe('Membership in whose cluster the actors live'),
@@ -308,7 +311,9 @@ const program = z.strictObject({
   state: z
     .strictObject({
       bucket: bucketName().describe('NATS KV bucket; created if missing'),
-      ttl: duration(1000).describe('A state is deleted this long after its last change; default: never').exactOptional(),
+      ttl: duration(1000, MAX_TTL_MS)
+        .describe('A state is deleted this long after its last change, such as 720h; default: never')
+        .exactOptional(),
       replicas: count()
         .refine((value) => value <= 5, { error: 'must be at most 5' })
         .describe('Number of NATS servers that store the bucket')

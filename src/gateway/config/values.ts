@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { toError } from '../../common/errors.ts';
 import type { Secret } from '../../common/secret.ts';
-import { MAX_DURATION_MS, parseDuration, parseSize } from '../../common/units.ts';
+import { formatDuration, MAX_DURATION_MS, parseDuration, parseSize } from '../../common/units.ts';
 
 // Types of configuration values. Numbers and booleans are also accepted as text, because environment variables and ${…} are always text.
 // `format` and `writeOnly` are part of the JSON Schema. The loader and `config print` use them.
@@ -14,14 +14,14 @@ export interface HostPort {
 }
 
 /** `300ms`, `5s`, `2m` or a number of ms. Parsed to whole ms. */
-export function duration(minMs = 0) {
+export function duration(minMs = 0, maxMs = MAX_DURATION_MS) {
   return parsed(
     z.union([z.number(), z.string()], { error: 'must be a duration' }),
     (value) => {
-      const ms = parseDuration(value);
+      const ms = parseDuration(value, maxMs);
       return ms !== undefined && ms >= minMs ? ms : undefined;
     },
-    `is not a duration: write 300ms, 5s, 2m or a number of ms, ${minMs > 0 ? `at least ${minMs}, ` : ''}at most ${MAX_DURATION_MS}`,
+    `is not a duration: write 300ms, 5s, 2m or a number of ms, ${minMs > 0 ? `at least ${minMs}, ` : ''}at most ${formatDuration(maxMs)}`,
   ).meta({ format: 'time-span' });
 }
 

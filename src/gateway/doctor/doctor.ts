@@ -15,6 +15,7 @@ import { logChecks } from './log.ts';
 import { machineChecks } from './machine.ts';
 import { memberChecks } from './members.ts';
 import { natsChecks } from './nats.ts';
+import { programChecks } from './programs.ts';
 
 /** All checks, in the order of their codes. A check can only be the cause of problems that later ones find. */
 export const CHECKS: readonly Check[] = [
@@ -26,6 +27,7 @@ export const CHECKS: readonly Check[] = [
   ...memberChecks,
   ...kindChecks,
   ...natsChecks,
+  ...programChecks,
   ...httpChecks,
   // These problems are named only if no other check finds an error.
   ...logChecks,

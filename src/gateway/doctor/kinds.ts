@@ -14,6 +14,7 @@ import { canHostKinds, hostsActors } from './role.ts';
 
 /** Time limit for the reply of an actor, in ms. */
 const REPLY_MS = 1500;
+const ONLY_WHILE_RUNNING = 'this gateway hosts it for a program when it runs';
 
 /** Checks of the kinds that this gateway calls and offers: PG401 to PG403. */
 export const kindChecks: readonly Check[] = [
@@ -51,11 +52,13 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
   return findings.map((finding) => ({ membership: name, ...finding }));
 }
 
-async function probe({ probe: wanted, memberships, schemas, signal }: Subject): Promise<readonly Finding[]> {
+async function probe({ probe: wanted, config, isRunning, memberships, schemas, signal }: Subject): Promise<readonly Finding[]> {
   if (wanted === undefined) throw new NotChecked('add --probe KIND/ID: it activates this actor');
   const remedy = 'correct --probe, or start the members that host the kind';
   try {
     const found = onlyKind(wanted.kind, kindsNamed(wanted.kind, memberships, schemas));
+    if (found === undefined && !isRunning && hasProgram(config, schemas, wanted.kind))
+      return [{ status: 'skipped', title: `no member hosts ${wanted.kind} yet`, detail: ONLY_WHILE_RUNNING }];
     if (found === undefined) return [problemIn(`no member hosts the kind ${wanted.kind}${unhostedHint(wanted.kind, memberships)}`, remedy)];
     const { membership, kind } = found;
     const startedMs = performance.now();
@@ -96,15 +99,12 @@ function checkFederation(subject: Subject): readonly Finding[] {
     if (!from.cluster.joined) return [unknown(from)];
     const home = new HomeKind(() => from, entry.kind, schemas);
     const { fullName } = home;
-    const isProgram = config.programs.some(
-      ({ kind, in: name }) => name === entry.from && schemas.current.findService(kind) === home.service,
-    );
-    if (fullName === undefined && !isRunning && isProgram)
+    if (fullName === undefined && !isRunning && hasProgram(config, schemas, entry.kind, entry.from))
       return [
         {
           status: 'skipped',
           title: `${key}: no member hosts ${entry.kind} yet`,
-          detail: 'this gateway hosts it for a program when it runs',
+          detail: ONLY_WHILE_RUNNING,
         },
       ];
     if (fullName === undefined && !isRunning && canHostKinds(config, entry.from)) {
@@ -134,4 +134,10 @@ function checkFederation(subject: Subject): readonly Finding[] {
       };
     });
   });
+}
+
+/** Whether the configuration has a program for a kind. @param membership default: in any membership */
+function hasProgram({ programs }: Subject['config'], { current }: Subject['schemas'], kind: string, membership?: string): boolean {
+  const service = current.findService(kind);
+  return programs.some((program) => program.in === (membership ?? program.in) && current.findService(program.kind) === service);
 }

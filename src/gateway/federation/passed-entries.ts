@@ -26,7 +26,7 @@ export function withPassedEntry(headers: Headers | undefined, entry: string): He
   if (passed.length > MAX_LENGTH || `${SEPARATOR}${list}${SEPARATOR}`.includes(`${SEPARATOR}${entry}${SEPARATOR}`))
     throw new ForwardingLoop(
       'NO_SUCH_KIND',
-      `gateways forward messages in a loop, because of these entries in federation or programs: ${list}. Remove one of the entries, or choose another name with as`,
+      `gateways forward messages in a loop, because of these entries in federation or programs: ${list}. Remove one of the entries, or change its target`,
     );
   return { ...headers, [PASSED]: `${list}${SEPARATOR}${entry}` };
 }

@@ -3,6 +3,7 @@ import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { orAborted, within } from '../../common/time-limit.ts';
+import { formatDuration } from '../../common/units.ts';
 import { type Bucket, findOrCreateBucket } from '../nats/client/bucket.ts';
 import { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleted } from '../nats/client/delete-marker.ts';
@@ -200,7 +201,10 @@ export class NatsStore implements Persistence {
       // The next call recreates a deleted bucket.
       if (isMissing(thrown)) this.#bucket = undefined;
       if (thrown instanceof ProtogateError) throw thrown;
-      throw this.#unreachable(what, key, toNatsError(thrown));
+      const cause = toNatsError(thrown);
+      // The message of the library is only the status.
+      if (natsErrorCode(cause) === 'NO_RESPONDERS') cause.message = 'the bucket was deleted, or its servers are not available (503)';
+      throw this.#unreachable(what, key, cause);
     }
   }
 
@@ -241,11 +245,8 @@ export class NatsStore implements Persistence {
       throw error;
     });
     const status = await kv.status();
-    if (status.ttl !== ttlMs) {
-      const problem = status.ttl === 0 ? 'has no TTL' : `deletes state after ${status.ttl} ms`;
-      const remedy = ttlMs === 0 ? 'create it without a TTL' : `change its TTL to ${ttlMs} ms, or use another bucket`;
-      throw new ProtogateError('CONFIG_INVALID', `NATS bucket ${bucket} ${problem}: ${remedy}`);
-    }
+    const problem = ttlProblem(bucket, status.ttl, ttlMs);
+    if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', problem);
     this.#logDurability(status);
     return kv;
   }
@@ -261,6 +262,15 @@ export class NatsStore implements Persistence {
     if (storage !== wantedStorage || replicas !== wantedReplicas)
       this.#logger.warn({ ...fields, wantedStorage, wantedReplicas }, 'the existing NATS bucket has other settings than configured');
   }
+}
+
+/** Describes the difference between the TTL of a bucket and the configured one. Undefined if there is none. 0 = no TTL. */
+export function ttlProblem(bucket: string, actualMs: number, wantedMs: number): string | undefined {
+  if (actualMs === wantedMs) return undefined;
+  const problem = actualMs === 0 ? 'has no TTL' : `deletes state after ${formatDuration(actualMs)}`;
+  const remedy =
+    wantedMs === 0 ? 'create it without a TTL' : `change its TTL to ${formatDuration(wantedMs)} (nats kv edit), or use another bucket`;
+  return `NATS bucket ${bucket} ${problem}: ${remedy}`;
 }
 
 /** Like `create` of the library, which fails for keys that the server marked as deleted. */

@@ -21,8 +21,9 @@ export function writeEnvelope(state: Uint8Array | null, message: Uint8Array): Ui
   return Buffer.concat([START, state ?? NULL, MIDDLE, message, END]);
 }
 
-/** @throws ProtogateError BAD_REQUEST */
+/** An empty body has neither part. @throws ProtogateError BAD_REQUEST */
 export function readEnvelope(body: Uint8Array): ReplyEnvelope {
+  if (body.length === 0) return { state: undefined, message: body };
   const { text } = parseJson(body);
   if (!text.trimStart().startsWith('{')) throw new ProtogateError('BAD_REQUEST', FORM);
   const parts: { state?: string; message?: string } = {};

@@ -94,7 +94,7 @@ export class ProgramActor implements VirtualActor {
       if (sender !== undefined) root.send(sender, new EncodedMessage(errorTypeName, encodeError(error)));
       // Errors of the program itself concern only its caller.
       if (sender === undefined || !(thrown instanceof GrainError)) {
-        const cause = code === 'INTERNAL' && { err: toError(thrown) };
+        const cause = !(thrown instanceof ProtogateError) && { err: toError(thrown) };
         this.#kind.logger.warn(code, { code, ...cause, ...this.#fields }, `a call of a program failed: ${error.message}`);
       }
       this.#record(code, startedMs, span, error.message);

@@ -10,12 +10,13 @@ import { printable } from '../nats/printable.ts';
 /** Larger bodies of errors are ignored. */
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_REASON_LENGTH = 200;
+const KEYS = ['message', 'reason', 'retryable', 'metadata'] as const;
 
 /** The JSON body of an error, as gateways write it (docs/ERRORS.md). Programs can write any other values. */
-type ErrorBody = Readonly<Partial<Record<'message' | 'reason' | 'retryable' | 'metadata', unknown>>>;
+type ErrorBody = Readonly<Partial<Record<(typeof KEYS)[number], unknown>>>;
 
 /** Returns the error in the reply of a program. Undefined if the reply is not an error. */
-export function errorInReply({ headers, data }: Message): GrainError | undefined {
+export function errorInReply({ headers, data }: Message, subject: string): GrainError | undefined {
   if (headers === undefined) return undefined;
   const values = new Map(Array.from(headers, ([name, [value = '']]) => [name.toLowerCase(), value]));
   const code = values.get('grain-error') || values.get('nats-service-error-code');
@@ -25,8 +26,10 @@ export function errorInReply({ headers, data }: Message): GrainError | undefined
   // Another gateway has this code for all errors of its actors. The body has their own reason.
   const reason = printable((code === 'GRAIN_FAILED' ? textOf(body.reason) : code) ?? '').slice(0, MAX_REASON_LENGTH);
   const message = withoutReason(printable(description || (textOf(body.message) ?? '')), reason) || reason || 'the program has failed';
+  // Such a code could also come from this gateway, so the message names its source.
+  const source = isApiErrorCode(reason) ? ` (reply from ${subject})` : '';
   const retryable = typeof body.retryable === 'boolean' ? body.retryable : isRetryable(reason);
-  return new GrainError(reason, message, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
+  return new GrainError(reason, message + source, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
 }
 
 /** The error reply of the actor. As in federation, the message of an error code begins with this code, for C# before 1.8. */
@@ -54,13 +57,13 @@ export function withoutReason(message: string, reason: string): string {
   return reason !== '' && message.startsWith(`${reason}: `) ? message.slice(reason.length + 2) : message;
 }
 
-/** A body that is not a JSON object is the message. */
+/** A body in any other form is the message. */
 function readBody(data: Uint8Array): ErrorBody {
   if (data.length > MAX_BODY_BYTES) return {};
   const text = Buffer.from(data).toString();
   try {
     const body: unknown = JSON.parse(text);
-    return typeof body === 'object' && body !== null ? body : { message: text };
+    return typeof body === 'object' && body !== null && KEYS.some((key) => key in body) ? body : { message: text };
   } catch {
     return { message: text };
   }

@@ -21,6 +21,9 @@ import type { ProgramState } from './program-state.ts';
 import { callHeaders, type HeaderList, requestHeaders } from './request-headers.ts';
 import { ProgramSubject } from './subject.ts';
 
+/** The beginning of the confirmation that a JetStream stream sends to a publisher. */
+const STREAM_ACK = /^\{"stream":"[^"]+",.*"seq":/;
+
 export interface ProgramOptions {
   readonly config: ProgramConfig;
   /** Name and dialect of the cluster in `config.in`. */
@@ -91,7 +94,7 @@ export class Program {
   /** Returns the output of the method. @throws GrainError (the error of the program); the errors of `Requester.request` */
   async call(call: ProgramCall): Promise<EncodedMessage> {
     const reply = await this.#request(call, call.body);
-    return this.#convert(call, () => this.#outputOf(call, reply));
+    return this.#convert(call, reply, (body) => this.#outputOf(call, body));
   }
 
   /** Like `call`, and stores the new state before it resolves. @throws also SHED and the errors of `ProgramState` */
@@ -99,9 +102,9 @@ export class Program {
     const snapshot = await state.read();
     const body = writeEnvelope(snapshot.json, call.body);
     const reply = await this.#transfer(call, body.length, () => this.#request(call, body));
-    const { state: next, message } = this.#convert(call, () => readEnvelope(reply));
+    const { state: next, message } = this.#convert(call, reply, readEnvelope);
     // Before the state is stored, so that an invalid reply changes nothing.
-    const output = this.#convert(call, () => this.#outputOf(call, message));
+    const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
     if (next !== undefined) await this.#transfer(call, next?.length ?? 0, () => state.replace(snapshot, next));
     return output;
   }
@@ -122,7 +125,7 @@ export class Program {
   #dataOf({ subject }: ProgramCall, reply: Message): Uint8Array {
     const problem = headerProblem(reply.headers);
     if (problem !== undefined) throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${problem}`);
-    const error = errorInReply(reply);
+    const error = errorInReply(reply, subject);
     if (error !== undefined) throw error;
     this.#checkSize(`the reply from ${subject}`, reply.data.length);
     return reply.data;
@@ -178,12 +181,14 @@ export class Program {
   }
 
   /** An invalid reply is not an error of the caller. @throws ProtogateError GRAIN_FAILED */
-  #convert<T>({ subject }: ProgramCall, convert: () => T): T {
+  #convert<T>({ subject }: ProgramCall, body: Uint8Array, convert: (body: Uint8Array) => T): T {
     try {
-      return convert();
+      return convert(body);
     } catch (cause) {
       if (!(cause instanceof ProtogateError)) throw cause;
-      throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${cause.message}`);
+      const isFromStream = STREAM_ACK.test(Buffer.from(body.subarray(0, 400)).toString());
+      const problem = isFromStream ? 'it comes from a JetStream stream that stores this subject; choose another subject' : cause.message;
+      throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${problem}`);
     }
   }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { connect, type JetStreamManager, type NatsConnection } from 'nats';
 import { silentLogger } from '../../../src/common/logger.ts';
+import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { CHECKS, examine } from '../../../src/gateway/doctor/doctor.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { Cluster } from '../../../src/member/cluster/index.ts';
@@ -123,6 +124,17 @@ describe('the checks of NATS', () => {
     await client.jetstream().publish('dlq.DEAD.ORDERS', 'x');
     const streams = [{ ...stream('ORDERS'), deadLetter: { stream: 'DEAD' } }];
     assert.deepEqual(await titlesOf(config({ streams }), 'PG505'), ['PG505 1 message could not be handled and waits in DEAD']);
+  });
+
+  it('PG507 finds buckets of programs that cannot be used', async (t) => {
+    const withoutJetStream = await NatsServer.start();
+    t.after(() => withoutJetStream.stop());
+    await client.jetstream().views.kv('BRIEF', { ttl: 60_000 });
+    const titlesFor = (state: object, nats = {}) =>
+      titlesOf(config({ schemas: [join(PACKAGE_FOLDER, 'proto/demo')], programs: [{ kind: 'Hello', in: 'm', state }] }, nats), 'PG507');
+    assert.deepEqual([await titlesFor({ bucket: 'NEW' }), await titlesFor({ bucket: 'BRIEF', ttl: '1m' })], [[], []]);
+    assert.deepEqual(await titlesFor({ bucket: 'BRIEF' }), ['PG507 NATS bucket BRIEF deletes state after 1m']);
+    assert.match((await titlesFor({ bucket: 'NEW' }, { url: withoutJetStream.url })).join(), /^PG507 .* JetStream is not enabled/);
   });
 
   it('PG501 finds a server that does not reply', async () => {

@@ -22,11 +22,11 @@ it('both parts of an envelope keep their text', () => {
 });
 
 it('a missing state differs from null, and a missing message is the default message', () => {
-  assert.deepEqual(read('{}'), { state: undefined, message: '' });
+  for (const body of ['{}', '']) assert.deepEqual(read(body), { state: undefined, message: '' });
   assert.deepEqual(read('{"state": null, "message": null}'), { state: null, message: '' });
 });
 
 it('other bodies are refused', () => {
-  for (const body of ['', '[]', 'null', '"{"', '{"value":1}', '{"state":1,"state":2}', '{"state":NaN}', '{"state":1}}', '{"__proto__":1}'])
+  for (const body of [' ', '[]', 'null', '"{"', '{"value":1}', '{"state":1,"state":2}', '{"state":NaN}', '{"state":1}}', '{"__proto__":1}'])
     assert.throws(() => read(body), { code: 'BAD_REQUEST' }, body);
 });

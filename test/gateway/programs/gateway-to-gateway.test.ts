@@ -66,7 +66,10 @@ describe('a program that is another gateway', () => {
       reason: 'DENIED',
       message: /with the headers role \(access\[\].headers\)/,
     });
-    await assert.rejects(received(go, 'b'), { reason: 'DENIED', message: 'DENIED: no access rule allows guarded.Hello.b.SayHello' });
+    await assert.rejects(received(go, 'b'), {
+      reason: 'DENIED',
+      message: 'DENIED: no access rule allows guarded.Hello.b.SayHello (reply from guarded.Hello.b.SayHello)',
+    });
     // The header of gateways does not change the identity that the rule has allowed.
     const { message } = await system.request('guarded.Hello.a.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'b' });
     assert.equal(JSON.parse(String(message)).identity, 'a');
@@ -90,7 +93,7 @@ describe('a program that is another gateway', () => {
 
   it('keeps the error codes of the other gateway', async () => {
     await slow.stop();
-    const error = { code: 'UNREACHABLE', message: 'actor.Slow.b.Sleep has no subscriber', retryable: true };
+    const error = { code: 'UNREACHABLE', message: 'actor.Slow.b.Sleep has no subscriber (reply from grain.Slow.b.Sleep)', retryable: true };
     assert.deepEqual(await system.request('east.Slow.b.Sleep'), error);
   });
 

@@ -36,7 +36,7 @@ describe('the section programs is rejected if', () => {
   const route = { kind: 'Hello', identity: 'a', method: 'SayHello' };
   const state = { bucket: 'B' };
   const cases: [what: string, entries: object[], problem: RegExp, rest?: object][] = [
-    ['there is no NATS', [{}], /^programs\[0\] requires NATS/, { nats: undefined }],
+    ['the section nats is missing', [{}], /^programs\[0\] requires NATS/, { nats: undefined }],
     ['the membership is unknown', [{ in: 'dotnot' }], /^programs\[0\].in unknown membership dotnot; did you mean dotnet\?/],
     ['the gateway is a client there', [{ in: 'called' }], /\.in called cannot host actors.*role is client/],
     ['Go members could end together with the gateway', [{ in: 'brief' }], /\.in memberships\[\].memberTtl of brief must be at least 10s/],
@@ -101,8 +101,8 @@ describe('the section programs is rejected if', () => {
 it('the section programs accepts other gateways, shared buckets and federation', async () => {
   const entries = [
     { subject: 'grain.Counter.{identity}.{method}', contentType: 'application/protobuf', reentrant: true },
-    { in: 'go', state: { bucket: 'B', ttl: '1h' } },
-    { kind: 'Hello', state: { bucket: 'B', ttl: '1h' } },
+    { in: 'go', state: { bucket: 'B', ttl: '720h' } },
+    { kind: 'Hello', state: { bucket: 'B', ttl: '720h' } },
   ];
   assert.deepEqual(
     await problemsOf(entries, { nats: { prefix: 'east' }, federation: [{ kind: 'Hello', from: 'dotnet', to: ['go'] }] }),

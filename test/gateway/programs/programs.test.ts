@@ -121,6 +121,7 @@ describe('a program in a C# cluster', () => {
     ['a busy NATS service', { 'nats-service-error': 'busy', 'nats-service-error-code': '503' }, '', '503', 'busy', true],
     ['Grain-Error', { 'Grain-Error': 'SOLD_OUT' }, 'no tea\nleft', 'SOLD_OUT', 'no tea left', false],
     ['Grain-Error with JSON', { 'Grain-Error': 'SOLD_OUT' }, '{"message":"no \\ud800"}', 'SOLD_OUT', 'no \ufffd', false],
+    ['other JSON', { 'Grain-Error': 'SOLD_OUT' }, '{"error":1}', 'SOLD_OUT', '{"error":1}', false],
     ['only a code', { 'Grain-Error': 'SOLD_OUT', 'Nats-Service-Error-Code': '409' }, '', 'SOLD_OUT', 'SOLD_OUT', false],
   ];
   for (const [what, headers, body, reason, message, retryable] of errors) {
@@ -131,13 +132,13 @@ describe('a program in a C# cluster', () => {
           hello.reply(body, headers),
         ]);
       const [error] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body, headers)]);
-      assert.deepEqual(error, { code: 'GRAIN_FAILED', reason, message: `${reason}: ${message}`, retryable });
+      assert.deepEqual(error, { code: 'GRAIN_FAILED', reason, message: message === reason ? reason : `${reason}: ${message}`, retryable });
     });
   }
 
   it('can reply with an error code of the NATS API', async () => {
     const [error] = await Promise.all([system.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
-    assert.deepEqual(error, { code: 'DENIED', message: 'who?', retryable: false });
+    assert.deepEqual(error, { code: 'DENIED', message: 'who? (reply from actor.Hello.e.SayHello)', retryable: false });
   });
 
   it('without a subscriber, all callers get UNREACHABLE with the subject', async () => {
@@ -155,6 +156,7 @@ describe('a program in a C# cluster', () => {
   it('an invalid reply is GRAIN_FAILED, and neither callers nor the log get its values', async () => {
     for (const [body, problem] of [
       ['{"message":["secret"]}', /^the reply from actor.Hello.e.SayHello is invalid: message: expected string$/],
+      ['{"stream":"ALL", "seq":1}', /is invalid: it comes from a JetStream stream/],
       ['secret', /is invalid: the body is not valid JSON$/],
     ] as const) {
       const [{ code, message }] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body)]);

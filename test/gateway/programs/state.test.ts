@@ -125,9 +125,16 @@ describe('the state of a program', () => {
     await eventually(async () => assert.equal(await call({}), '{"state":null,"message":{}}'));
   });
 
+  it('can have a TTL that is longer than any timer', async () => {
+    const lasting = await system.program('long-program.>');
+    await system.gateway('long', config(system, 'long', { bucket: 'long', ttl: '87600h' }));
+    const [reply] = await Promise.all([system.request('long.Counter.a.Current'), lasting.reply({ state: 1 })]);
+    assert.deepEqual(reply, {});
+  });
+
   it('is refused if the bucket has another TTL, and the log says so at the start', async () => {
     await system.gateway('wrong', config(system, 'wrong', { bucket: 'a', ttl: '1h' }));
-    const problem = 'NATS bucket a has no TTL: change its TTL to 3600000 ms';
+    const problem = 'NATS bucket a has no TTL: change its TTL to 1h';
     await eventually(() => system.logger.lines.some(({ level, message }) => level === 'error' && message.includes(problem)));
     assert.match(String((await system.request('wrong.Counter.a.Current'))['message']), new RegExp(problem));
   });
