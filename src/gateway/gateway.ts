@@ -212,6 +212,7 @@ class Gateway implements RunningGateway {
     if (this.#draining) return;
     this.#draining = true;
     this.clusters.stopWaiting();
+    this.#programs.drain();
     const deadline = AbortSignal.timeout(this.#config.limits.drainTimeout);
     await unlessAborted(Promise.all([this.#nats?.drain(deadline).catch(() => {}), this.#http?.drain()]), deadline);
     // Drain the calls after the APIs, because NATS can still deliver calls until it has removed this gateway from the queue group.

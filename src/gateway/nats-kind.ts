@@ -29,6 +29,7 @@ import {
   type Socket,
   toNatsError,
 } from './nats/index.ts';
+import type { SubjectPattern } from './nats/subject-pattern.ts';
 import { OutgoingSubjects, subjectProblem } from './outgoing-subjects.ts';
 
 export interface NatsKindOptions {
@@ -36,6 +37,8 @@ export interface NatsKindOptions {
   readonly allow: readonly string[];
   /** `nats.prefix`. */
   readonly prefix: string;
+  /** The subjects of `programs`. @default none */
+  readonly programSubjects?: readonly SubjectPattern[];
   readonly limits: Pick<LimitsConfig, 'inFlight' | 'maxPayload' | 'maxOutbox' | 'requestTimeout' | 'maxTimeout'>;
   /** Undefined until the NATS API has started. */
   readonly connection: () => Pick<NatsConnection, 'client' | 'jetstream'> | undefined;
@@ -60,9 +63,9 @@ class NatsMethods implements GrainMethods<typeof Nats> {
   readonly #window: PublishWindow;
 
   constructor(options: NatsKindOptions) {
-    const { allow, prefix, limits } = options;
+    const { allow, prefix, programSubjects, limits } = options;
     this.#options = options;
-    this.#subjects = new OutgoingSubjects(allow, prefix);
+    this.#subjects = new OutgoingSubjects(allow, prefix, programSubjects);
     this.#admission = new Admission({ maxInFlight: limits.inFlight, setting: 'limits.inFlight' });
     this.#window = new PublishWindow({ maxBytes: limits.maxOutbox, setting: 'limits.maxOutbox' });
   }

@@ -5,15 +5,17 @@ export const MAX_SUBJECT_BYTES = 1024;
 
 /**
  * The subjects that actors may publish to. Wildcards never match the first part of reserved subjects: those of NATS (`$JS.…`, `_INBOX.…`)
- * and of virtual actors (`grain.…`). So `>` allows no reserved subjects. To allow a reserved subject, write its first part: `grain.Order.>`
- * or `$JS.API.INFO`.
+ * and of virtual actors (`grain.…`), and those of programs. So `>` allows no reserved subjects. To allow a reserved subject, write its first
+ * part: `grain.Order.>` or `$JS.API.INFO`.
  */
 export class OutgoingSubjects {
   readonly #allowed: readonly SubjectPattern[];
   readonly #grainPrefix: string;
+  readonly #ofPrograms: readonly SubjectPattern[];
 
   /** @param prefix `nats.prefix` */
-  constructor(allowed: readonly string[], prefix: string) {
+  constructor(allowed: readonly string[], prefix: string, ofPrograms: readonly SubjectPattern[] = []) {
+    this.#ofPrograms = ofPrograms;
     this.#allowed = allowed.map((text) => SubjectPattern.parse(text));
     this.#grainPrefix = `${prefix}.`;
   }
@@ -25,7 +27,8 @@ export class OutgoingSubjects {
 
   #reservedPrefix(subject: string): string {
     if (subject.startsWith(this.#grainPrefix)) return this.#grainPrefix;
-    return /^[$_]/.test(subject) ? (/^[^.]*\.?/.exec(subject)?.[0] ?? '') : '';
+    const isReserved = /^[$_]/.test(subject) || this.#ofPrograms.some((pattern) => pattern.matches(subject));
+    return isReserved ? (/^[^.]*\.?/.exec(subject)?.[0] ?? '') : '';
   }
 }
 

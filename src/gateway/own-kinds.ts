@@ -10,6 +10,7 @@ import type { Membership } from './membership.ts';
 import type { NatsConnection } from './nats/index.ts';
 import { natsKind } from './nats-kind.ts';
 import type { Programs } from './programs/programs.ts';
+import { ProgramSubject } from './programs/subject.ts';
 
 export interface OwnKindsOptions {
   readonly config: Pick<GatewayConfig, 'federation' | 'limits' | 'nats' | 'programs'>;
@@ -45,7 +46,8 @@ export class OwnKinds {
       labelNames: ['method', 'code'],
       registers: [registry],
     });
-    this.internal = [natsKind({ allow: nats.publish.allow, prefix: nats.prefix, limits, connection, calls })];
+    const programSubjects = config.programs.map((program) => new ProgramSubject(program).pattern);
+    this.internal = [natsKind({ allow: nats.publish.allow, prefix: nats.prefix, programSubjects, limits, connection, calls })];
   }
 
   /** The kinds that this process can host in a membership now. */

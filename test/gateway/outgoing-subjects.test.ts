@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { SubjectPattern } from '../../src/gateway/nats/subject-pattern.ts';
 import { OutgoingSubjects, subjectProblem } from '../../src/gateway/outgoing-subjects.ts';
 
 describe('the subjects that actors may publish to', () => {
@@ -8,6 +9,12 @@ describe('the subjects that actors may publish to', () => {
     for (const subject of ['events.a', 'events.a.b', 'audit.x.entry']) assert.ok(subjects.allows(subject), subject);
     for (const subject of ['events', 'event.a', 'audit.entry', 'audit.x.y.entry', 'Events.a'])
       assert.ok(!subjects.allows(subject), subject);
+  });
+
+  it('include the subjects of programs only if a pattern begins with their first part', () => {
+    const allows = (pattern: string, subject: string) =>
+      new OutgoingSubjects([pattern], 'grain', [SubjectPattern.parse('actor.*.Get')]).allows(subject);
+    assert.deepEqual([allows('>', 'actor.a.Get'), allows('>', 'actor.a'), allows('actor.>', 'actor.a.Get')], [false, true, true]);
   });
 
   it('include reserved subjects only if a pattern begins with the reserved part', () => {

@@ -371,7 +371,7 @@ export class RequestBridge {
     else if (replySubject) this.#logger.warn(key, fields, `a call over NATS failed: ${problem}`);
     else this.#logger.warn(key, fields, `a message over NATS was lost: ${problem}`);
     if (!replySubject || !this.#errorReplies) return code;
-    const { headers, body } = errorReply(error, request.isFromGateway ? grainMetadata(error) : undefined);
+    const { headers, body } = errorReply(error, request.isFromGateway);
     if (request.traceparent !== undefined) headers.append('traceparent', request.traceparent);
     this.#publish(pending, body, headers);
     return code;
@@ -402,9 +402,11 @@ export class RequestBridge {
   }
 }
 
-function errorReply(problem: ApiError, metadata?: object): { readonly headers: Headers; readonly body: Uint8Array } {
+/** @param isForGateway another gateway logs the text, so the text must not quote the body */
+function errorReply(problem: ApiError, isForGateway = false): { readonly headers: Headers; readonly body: Uint8Array } {
   const { code, retryable } = problem;
-  const text = printable(problem.textForCaller);
+  const text = printable(isForGateway ? problem.message : problem.textForCaller);
+  const metadata = isForGateway ? grainMetadata(problem) : undefined;
   const reason = grainReason(problem);
   const { number } = API_ERRORS[code];
   const headers = createHeaders();

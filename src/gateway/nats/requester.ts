@@ -6,6 +6,8 @@ import { type Headers, isNoResponders, type Message } from './client/message.ts'
 
 interface PendingRequest {
   readonly subject: string;
+  /** The random end of the reply subject. Without it, the receiver of one request could reply to other requests. */
+  readonly token: string;
   readonly timer: NodeJS.Timeout;
   readonly resolve: (reply: Message) => void;
   readonly reject: (error: ProtogateError) => void;
@@ -24,8 +26,13 @@ export class Requester {
   /** The subscription for the replies ends with the connection. */
   constructor(connection: NatsConnection) {
     this.#connection = connection;
-    connection.subscribe(`${this.#inbox}*`, (reply) => this.#onReply(reply));
+    connection.subscribe(`${this.#inbox}*.*`, (reply) => this.#onReply(reply));
     connection.onPublishRefused((subject) => this.#onRefused(subject));
+  }
+
+  /** `max_payload` of the server. Infinity without a connection. */
+  get maxPayloadBytes(): number {
+    return this.#connection.client?.info?.max_payload ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -36,8 +43,9 @@ export class Requester {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new ProtogateError('STOPPED', 'the gateway is stopping');
       const timer = setTimeout(() => this.#take(id)?.reject(noReply(subject, timeoutMs)), timeoutMs);
-      const id = this.#pending.add({ subject, timer, resolve, reject });
-      const result = this.#connection.publish(subject, data, headers, this.#inbox + id);
+      const token = randomUUID();
+      const id = this.#pending.add({ subject, token, timer, resolve, reject });
+      const result = this.#connection.publish(subject, data, headers, `${this.#inbox}${id}.${token}`);
       if (result === 'sent') return;
       this.#take(id);
       throw result === 'too-large'
@@ -54,8 +62,10 @@ export class Requester {
   }
 
   #onReply(reply: Message): void {
-    const request = this.#take(Number(reply.subject.slice(this.#inbox.length)));
-    if (request === undefined) return;
+    const [id, token] = reply.subject.slice(this.#inbox.length).split('.');
+    const request = this.#pending.get(Number(id));
+    if (request === undefined || request.token !== token) return;
+    this.#take(Number(id));
     if (isNoResponders(reply)) request.reject(new ProtogateError('UNREACHABLE', `${request.subject} has no subscriber`));
     else request.resolve(reply);
   }

@@ -1,28 +1,30 @@
-import type { ByName } from '../../common/by-name.ts';
-import { isApiErrorCode, ProtogateError, toError } from '../../common/errors.ts';
+import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import type { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { within } from '../../common/time-limit.ts';
-import { type Context, EncodedMessage, type Headers, type PID, Stopping, Touch } from '../../member/actor/index.ts';
-import { type ClusterInit, GrainError, type VirtualActor } from '../../member/cluster/index.ts';
+import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
+import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import { MultipleActivations } from '../../member/dialects/index.ts';
-import type { OutcomeCode } from '../api/call-counts.ts';
-import type { Series } from '../api/series-histogram.ts';
-import type { CallSpan, Tracing } from '../api/tracing.ts';
+import type { Permit } from '../api/call-capacity.ts';
+import { Caller, type Observers } from './caller.ts';
 import { onlyCalls, type Program, type ProgramCall, timedOut } from './program.ts';
-import { errorForMembers } from './program-error.ts';
 import { ProgramState, type StateStore } from './program-state.ts';
 
 /** The parts that all activations of one program share. */
-export interface ProgramKind {
+export interface ProgramKind extends Observers {
   readonly program: Program;
   readonly isReentrant: boolean;
   /** Undefined for a program without state. */
   readonly states: StateStore | undefined;
-  /** Durations of calls in seconds, by code. */
-  readonly durations: ByName<Series>;
-  readonly tracing: Tracing | undefined;
-  readonly logger: ThrottledLogger;
+  /** Whether the gateway drains. No other gateway activates its identities until it has left. */
+  readonly isDraining: () => boolean;
+}
+
+/** A call that waits or is in flight. */
+interface PendingCall {
+  readonly call: ProgramCall;
+  readonly caller: Caller;
+  readonly permit: Permit;
+  /** Ends at the deadline. */
+  readonly timer: NodeJS.Timeout;
 }
 
 /**
@@ -33,10 +35,10 @@ export class ProgramActor implements VirtualActor {
   readonly #kind: ProgramKind;
   readonly #init: ClusterInit;
   readonly #state: ProgramState | undefined;
-  /** Number of calls that wait or are in flight, also after their deadline. */
-  #calls = 0;
-  /** Resolves when the latest call has ended. Undefined while there is none, and for reentrant programs. */
-  #latest: Promise<void> | undefined;
+  /** In the order of arrival. Calls wait only while another one is in flight. */
+  #waiting: Set<PendingCall> | undefined;
+  /** A call stays in flight after its deadline, until the program has replied or its time has passed. */
+  #inFlight = 0;
   /** Set when this actor stops. Called after its last call. */
   #onIdle: (() => void) | undefined;
 
@@ -47,86 +49,68 @@ export class ProgramActor implements VirtualActor {
   }
 
   mayPassivate(): boolean {
-    return this.#calls === 0;
+    return this.#inFlight === 0;
   }
 
   receive({ message, sender, headers }: Context): void | Promise<void> {
-    if (message instanceof EncodedMessage) {
-      const span = this.#kind.tracing?.startRequest(this.#init.kind);
-      void this.#handle(this.#read(message, span?.inject(headers) ?? headers), sender, span);
-    } else if (message instanceof Stopping) return this.#stop();
+    if (message instanceof EncodedMessage) this.#accept(message, new Caller(this.#kind, this.#init, sender), headers);
+    else if (message instanceof Stopping) return this.#stop();
     // The actor system replies to a Touch.
-    else if (sender !== undefined && !(message instanceof Touch)) void this.#handle(onlyCalls(this.#init.kind), sender);
+    else if (sender !== undefined && !(message instanceof Touch))
+      new Caller(this.#kind, this.#init, sender).fail(onlyCalls(this.#init.kind));
   }
 
-  /** The next activation of this identity in this process starts after the last call of this one. */
-  async #stop(): Promise<void> {
-    if (this.#calls > 0)
-      await new Promise<void>((resolve) => {
-        this.#onIdle = resolve;
-      });
-    this.#state?.forget();
-  }
-
-  /** Returns an error instead of throwing it. Not a part of `#handle`, because that would keep the message in memory while it waits. */
-  #read(message: EncodedMessage, headers: Headers | undefined): ProgramCall | Error {
-    try {
-      return this.#kind.program.read(message, this.#init.identity, headers);
-    } catch (error) {
-      return toError(error);
-    }
-  }
-
-  /** Never rejects. */
-  async #handle(call: ProgramCall | Error, sender: PID | undefined, span?: CallSpan): Promise<void> {
-    const startedMs = performance.now();
-    const { root } = this.#init.cluster.system;
-    try {
-      if (call instanceof Error) throw call;
-      const output = await within(this.#enqueue(call), call.timeoutMs);
-      if (output === undefined) throw timedOut(call);
-      if (sender !== undefined) root.send(sender, output);
-      this.#record('OK', startedMs, span);
-    } catch (thrown) {
-      const error = errorForMembers(thrown);
-      const code = isApiErrorCode(error.reason) ? error.reason : 'GRAIN_FAILED';
-      const { errorTypeName, encodeError } = this.#init.cluster.dialect.grain;
-      if (sender !== undefined) root.send(sender, new EncodedMessage(errorTypeName, encodeError(error)));
-      // Errors of the program itself concern only its caller.
-      if (sender === undefined || !(thrown instanceof GrainError)) {
-        const cause = !(thrown instanceof ProtogateError) && { err: toError(thrown) };
-        this.#kind.logger.warn(code, { code, ...cause, ...this.#fields }, `a call of a program failed: ${error.message}`);
-      }
-      this.#record(code, startedMs, span, error.message);
-    }
-  }
-
-  /** @throws ProtogateError SHED */
-  #enqueue(call: ProgramCall): Promise<EncodedMessage> {
+  #accept(message: EncodedMessage, caller: Caller, headers: Headers | undefined): void {
     const { program, isReentrant } = this.#kind;
-    const permit = program.capacity.acquire(this.#init.kind, call, call.bytes);
-    this.#calls++;
-    const output = this.#latest === undefined ? this.#run(call) : this.#latest.then(() => this.#run(call));
-    const end = () => {
-      program.capacity.release(permit);
-      if (--this.#calls > 0) return;
-      this.#latest = undefined;
-      this.#onIdle?.();
-    };
-    const ended = output.then(end, end);
-    if (!isReentrant) this.#latest = ended;
-    return output;
+    try {
+      const call = program.read(message, this.#init.identity, caller.traced(headers));
+      const permit = program.capacity.acquire(this.#init.kind, call, call.bytes);
+      const pending: PendingCall = { call, caller, permit, timer: setTimeout(() => this.#expire(pending), call.timeoutMs) };
+      if (isReentrant || this.#inFlight === 0) void this.#run(pending);
+      else this.#waiting = (this.#waiting ?? new Set<PendingCall>()).add(pending);
+    } catch (error) {
+      caller.fail(error);
+    }
   }
 
-  async #run(call: ProgramCall): Promise<EncodedMessage> {
+  #expire(pending: PendingCall): void {
+    pending.caller.fail(timedOut(pending.call));
+    if (this.#waiting?.delete(pending)) this.#release(pending);
+  }
+
+  /** Runs a call, and then those that wait. Never rejects. */
+  async #run(first: PendingCall): Promise<void> {
     const { program } = this.#kind;
-    // After an eviction, another gateway activates the same identity.
-    if (this.#onIdle !== undefined && !this.#init.cluster.joined)
-      throw new ProtogateError('UNREACHABLE', `the request to ${call.subject} was not sent: the gateway has left the cluster`);
-    if (this.#state === undefined) return await program.call(call);
+    this.#inFlight++;
+    for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
+      const { call, caller } = pending;
+      try {
+        caller.reply(await (this.#state === undefined ? program.call(call) : this.#callWithState(call, this.#state)));
+      } catch (error) {
+        caller.fail(error);
+      }
+      this.#release(pending);
+    }
+    if (--this.#inFlight === 0) this.#onIdle?.();
+  }
+
+  #takeNext(): PendingCall | undefined {
+    if (this.#onIdle !== undefined) this.#redirectWaiting();
+    const [next] = this.#waiting ?? [];
+    if (next === undefined) this.#waiting = undefined;
+    else this.#waiting?.delete(next);
+    return next;
+  }
+
+  #release({ permit, timer }: PendingCall): void {
+    clearTimeout(timer);
+    this.#kind.program.capacity.release(permit);
+  }
+
+  async #callWithState(call: ProgramCall, state: ProgramState): Promise<EncodedMessage> {
     for (;;) {
       try {
-        return await program.callWithState(call, this.#state);
+        return await this.#kind.program.callWithState(call, state);
       } catch (error) {
         if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
         this.#reportConflict();
@@ -137,16 +121,32 @@ export class ProgramActor implements VirtualActor {
 
   #reportConflict(): void {
     const { identity, kind, self, cluster } = this.#init;
-    this.#kind.logger.warn('conflict', this.#fields, 'another activation or process has changed the state of a program: loading it again');
+    const text = 'another activation or process has changed the state of a program: loading it again';
+    this.#kind.logger.warn('conflict', { kind, identity: excerpt(identity) }, text);
     cluster.system.eventStream.publish(new MultipleActivations(identity, kind, self));
   }
 
-  #record(code: OutcomeCode, startedMs: number, span: CallSpan | undefined, problem?: string): void {
-    span?.end(code, problem);
-    this.#kind.durations(code).observe((performance.now() - startedMs) / 1000);
+  /** The next activation of this identity in this process starts after the last call of this one. */
+  async #stop(): Promise<void> {
+    this.#redirectWaiting();
+    if (this.#inFlight > 0)
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+      });
+    this.#state?.forget();
   }
 
-  get #fields() {
-    return { kind: this.#init.kind, identity: excerpt(this.#init.identity) };
+  /**
+   * Called while this actor stops, for example because its identity has moved. After 5 s without a reply, callers send their calls to the next
+   * activation (cluster.md §5.2). So the program would get them twice if they also stayed here. Calls without a sender are not sent again.
+   */
+  #redirectWaiting(): void {
+    if (this.#kind.isDraining() && this.#init.cluster.joined) return;
+    for (const pending of this.#waiting ?? []) {
+      if (!pending.caller.expectsReply) continue;
+      this.#waiting?.delete(pending);
+      this.#release(pending);
+      pending.caller.redirect();
+    }
   }
 }

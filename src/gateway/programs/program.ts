@@ -1,13 +1,12 @@
-import { headerBytes, heldBytes } from '../../common/byte-budget.ts';
+import { ByteBudget, headerBytes, heldBytes } from '../../common/byte-budget.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { ownBytes } from '../../common/own-bytes.ts';
 import { EncodedMessage, type Headers } from '../../member/actor/index.ts';
 import { GrainError } from '../../member/cluster/index.ts';
 import type { Dialect, GrainRequestInfo } from '../../member/dialects/index.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
-import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import type { Turns } from '../api/turns.ts';
 import type { LimitsConfig, ProgramConfig } from '../config/index.ts';
 import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
 import { withPassedEntry } from '../federation/passed-entries.ts';
@@ -15,12 +14,17 @@ import type { LiveSchemas } from '../live-schemas.ts';
 import { headerProblem, type Message, noReply, type Requester } from '../nats/index.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
+import { Conversions } from './conversions.ts';
 import { readEnvelope, writeEnvelope } from './envelope.ts';
 import { errorInReply } from './program-error.ts';
-import type { ProgramState } from './program-state.ts';
+import type { ProgramState, Snapshot } from './program-state.ts';
 import { callHeaders, type HeaderList, requestHeaders } from './request-headers.ts';
 import { ProgramSubject } from './subject.ts';
 
+/** Maximum total size of the replies that wait for their conversion, or until their state is stored. */
+const MAX_REPLY_BYTES = 256 * 1024 ** 2;
+/** A call ends this long before the deadline of its caller, in ms. So the caller gets the error that says whether the request was sent. */
+const ERROR_LEAD_MS = 20;
 /** The beginning of the confirmation that a JetStream stream sends to a publisher. */
 const STREAM_ACK = /^\{"stream":"[^"]+",.*"seq":/;
 
@@ -43,7 +47,8 @@ export interface ProgramCall {
   readonly method: KindMethod;
   readonly subject: string;
   readonly headers: HeaderList;
-  readonly body: Uint8Array;
+  /** Protobuf. It is converted when the request is sent. */
+  readonly argument: Uint8Array;
   /** Memory of the call. */
   readonly bytes: number;
   readonly timeoutMs: number;
@@ -59,8 +64,10 @@ export class Program {
   readonly timeoutMs: number;
   /** Limits the calls that wait or are in flight. Each program has its own, so that one without replies does not block others. */
   readonly capacity: CallCapacity;
-  /** Limits the states that are sent to the program or to the store, and the replies that wait for their conversion. */
-  readonly #transfers: CallCapacity;
+  /** Limits the bodies of the requests in flight. As JSON, and with their states, they are larger than their calls. */
+  readonly #requests: CallCapacity;
+  readonly #replies = new ByteBudget(MAX_REPLY_BYTES);
+  readonly #conversions: Conversions;
   readonly #options: ProgramOptions;
   readonly #subject: ProgramSubject;
   /** See `withPassedEntry`. */
@@ -71,55 +78,80 @@ export class Program {
     this.#options = options;
     this.timeoutMs = config.timeout ?? Math.min(FEDERATION_TIMEOUT_MS, limits.maxTimeout);
     this.capacity = new CallCapacity({ maxCalls: limits.inFlight, maxBytes: limits.inFlightBytes });
-    this.#transfers = new CallCapacity({ maxCalls: Number.POSITIVE_INFINITY, maxBytes: limits.inFlightBytes });
+    this.#conversions = new Conversions(options.turns, `program ${config.kind}`);
+    this.#requests = new CallCapacity({ maxCalls: Number.POSITIVE_INFINITY, maxBytes: limits.inFlightBytes });
     this.#subject = new ProgramSubject(config);
     this.#entry = `${config.kind} in ${cluster} to ${this.#subject.text}`;
   }
 
-  /** @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
+  /** Takes little time, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
   read(message: EncodedMessage, identity: string, ofCaller: Headers | undefined): ProgramCall {
-    const { config, limits } = this.#options;
-    const { kind, in: membership, contentType, timeout: maxTimeoutMs = limits.maxTimeout } = config;
-    const timeoutMs = Math.min(timeoutIn(ofCaller) ?? this.timeoutMs, maxTimeoutMs);
-    const deadlineMs = performance.now() + timeoutMs;
+    const { kind, in: membership, contentType } = this.#options.config;
+    const timeoutMs = this.#timeoutOf(ofCaller);
     const { method, data } = this.#readCall(message);
-    this.#checkSize('the request', data.length + headerBytes(ofCaller));
+    const size = data.length + headerBytes(ofCaller);
+    this.#checkSize('the request', size);
     const subject = this.#subject.of(identity, method.name);
     const headers = callHeaders({ kind, identity, method: method.name, membership, contentType }, withPassedEntry(ofCaller, this.#entry));
-    const body = this.#bodyOf(method, data);
-    const bytes = body.length + heldBytes(identity, subject) + headerBytes(ofCaller);
-    return { identity, method, subject, headers, body, bytes, timeoutMs, deadlineMs, attempts: 0 };
+    const bytes = size + heldBytes(identity, subject);
+    const deadlineMs = performance.now() + timeoutMs;
+    return { identity, method, subject, headers, argument: Buffer.from(data), bytes, timeoutMs, deadlineMs, attempts: 0 };
   }
 
-  /** Returns the output of the method. @throws GrainError (the error of the program); the errors of `Requester.request` */
-  async call(call: ProgramCall): Promise<EncodedMessage> {
-    const reply = await this.#request(call, call.body);
-    return this.#convert(call, reply, (body) => this.#outputOf(call, body));
+  /** Returns the output of the method. @throws GrainError (the error of the program); SHED; the errors of `Requester.request` */
+  call(call: ProgramCall): Promise<EncodedMessage> {
+    return this.#exchange(call, undefined, (reply) => this.#convert(call, reply, (body) => this.#outputOf(call, body)));
   }
 
-  /** Like `call`, and stores the new state before it resolves. @throws also SHED and the errors of `ProgramState` */
+  /** Like `call`, and stores the new state before it resolves. @throws also the errors of `ProgramState` */
   async callWithState(call: ProgramCall, state: ProgramState): Promise<EncodedMessage> {
     const snapshot = await state.read();
-    const body = writeEnvelope(snapshot.json, call.body);
-    const reply = await this.#transfer(call, body.length, () => this.#request(call, body));
-    const { state: next, message } = this.#convert(call, reply, readEnvelope);
-    // Before the state is stored, so that an invalid reply changes nothing.
-    const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
-    if (next !== undefined) await this.#transfer(call, next?.length ?? 0, () => state.replace(snapshot, next));
-    return output;
+    return this.#exchange(call, snapshot, async (reply) => {
+      const { state: next, message } = this.#convert(call, reply, readEnvelope);
+      // Before the state is stored, so that an invalid reply changes nothing.
+      const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
+      if (next === undefined) return output;
+      this.#checkState(next?.length ?? 0);
+      await state.replace(snapshot, next);
+      return output;
+    });
   }
 
-  /** Returns the body of the reply. */
-  async #request(call: ProgramCall, body: Uint8Array): Promise<Uint8Array> {
-    const { config, requester, turns } = this.#options;
+  /** Sends one request, and passes the body of its reply to `handle`. */
+  async #exchange<T>(call: ProgramCall, snapshot: Snapshot | undefined, handle: (reply: Uint8Array) => T | Promise<T>): Promise<T> {
+    const reply = await this.#conversions.run(call.argument.length, () => this.#send(call, snapshot));
+    const data = this.#dataOf(call, reply);
+    // Not SHED, which would mean that the program did not get the request.
+    if (!this.#replies.reserve(data.length))
+      throw new ProtogateError('UNREACHABLE', `${call.subject} has replied, but the gateway has no room for more of its replies`);
+    try {
+      return await this.#conversions.run(data.length, () => handle(data));
+    } finally {
+      this.#replies.release(data.length);
+    }
+  }
+
+  /** Converts and sends the request before it returns. */
+  #send(call: ProgramCall, snapshot: Snapshot | undefined): Promise<Message> {
+    const { config, requester } = this.#options;
     const leftMs = call.deadlineMs - performance.now();
     if (leftMs <= 0) throw timedOut(call);
+    const message = this.#bodyOf(call);
+    const body = snapshot === undefined ? message : writeEnvelope(snapshot.json, message);
+    const permit = this.#requests.acquire(config.kind, call, body.length);
     const headers = requestHeaders(call.headers, leftMs, ++call.attempts);
     // The program can still be working after a short deadline. It must not get the next request of this identity then.
-    const reply = await requester().request(call.subject, body, headers, Math.max(leftMs, this.timeoutMs));
-    const data = this.#dataOf(call, reply);
-    if (data.length > LARGE_BODY_BYTES) await this.#transfer(call, data.length, () => turns.next(`program ${config.kind}`));
-    return data;
+    const replied = requester().request(call.subject, body, headers, Math.max(leftMs, this.timeoutMs));
+    const release = () => this.#requests.release(permit);
+    replied.then(release, release);
+    return replied;
+  }
+
+  #timeoutOf(headers: Headers | undefined): number {
+    const { config, limits } = this.#options;
+    const ofCaller = timeoutIn(headers);
+    if (ofCaller === undefined) return this.timeoutMs;
+    return Math.min(ofCaller - Math.min(ERROR_LEAD_MS, ofCaller / 10), config.timeout ?? limits.maxTimeout);
   }
 
   #dataOf({ subject }: ProgramCall, reply: Message): Uint8Array {
@@ -131,13 +163,13 @@ export class Program {
     return reply.data;
   }
 
-  async #transfer<T>({ identity }: ProgramCall, bytes: number, work: () => Promise<T>): Promise<T> {
-    const permit = this.#transfers.acquire(this.#options.config.kind, { identity }, bytes);
-    try {
-      return await work();
-    } finally {
-      this.#transfers.release(permit);
-    }
+  /** A request contains the state and the message. If they did not fit, the state could never be changed again. */
+  #checkState(bytes: number): void {
+    const { limits, requester } = this.#options;
+    const maxBytes = Math.floor(Math.min(limits.maxPayload, requester().maxPayloadBytes) / 2);
+    if (bytes <= maxBytes) return;
+    const limit = `the limit is ${maxBytes}: half of limits.maxPayload and of max_payload of the NATS server`;
+    throw new ProtogateError('TOO_LARGE', `the state has ${bytes} bytes, ${limit}`);
   }
 
   /** The errors have the same reasons as those of grains in TypeScript. */
@@ -161,13 +193,12 @@ export class Program {
     return { method, data };
   }
 
-  #bodyOf({ name, input }: KindMethod, data: Uint8Array): Uint8Array {
+  #bodyOf({ method: { name, input }, argument: data }: ProgramCall): Uint8Array {
     const { config, transcoder } = this.#options;
     try {
       // The other formats are checked while they are converted.
       if (config.contentType === 'application/protobuf') transcoder.check({ typeName: input, data });
-      const body = transcoder.fromProtobuf(input, config.contentType, data);
-      return config.contentType === 'application/json' ? body : ownBytes(body);
+      return transcoder.fromProtobuf(input, config.contentType, data);
     } catch (thrown) {
       // The cause is the error without advice for callers of the NATS API.
       const { message } = toError(toError(thrown).cause ?? thrown);
@@ -175,9 +206,11 @@ export class Program {
     }
   }
 
-  #outputOf({ method: { output } }: ProgramCall, body: Uint8Array): EncodedMessage {
+  #outputOf({ method: { output }, subject }: ProgramCall, body: Uint8Array): EncodedMessage {
     const { config, transcoder } = this.#options;
-    return new EncodedMessage(output, transcoder.toProtobuf(output, config.contentType, body));
+    const data = transcoder.toProtobuf(output, config.contentType, body);
+    this.#checkSize(`as protobuf, the reply from ${subject}`, data.length);
+    return new EncodedMessage(output, data);
   }
 
   /** An invalid reply is not an error of the caller. @throws ProtogateError GRAIN_FAILED */
@@ -185,7 +218,7 @@ export class Program {
     try {
       return convert(body);
     } catch (cause) {
-      if (!(cause instanceof ProtogateError)) throw cause;
+      if (!(cause instanceof ProtogateError) || cause.code !== 'BAD_REQUEST') throw cause;
       const isFromStream = STREAM_ACK.test(Buffer.from(body.subarray(0, 400)).toString());
       const problem = isFromStream ? 'it comes from a JetStream stream that stores this subject; choose another subject' : cause.message;
       throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${problem}`);
@@ -206,6 +239,6 @@ export function onlyCalls(kind: string): GrainError {
 /** The error for a call whose deadline has passed. */
 export function timedOut({ subject, timeoutMs, attempts }: ProgramCall): ProtogateError {
   if (attempts > 0) return noReply(subject, timeoutMs);
-  const reason = 'it waited for earlier calls of the same actor, or for its state';
+  const reason = 'it waited for earlier calls or for its state';
   return new ProtogateError('TIMEOUT', `the request to ${subject} was not sent within ${Math.round(timeoutMs)} ms: ${reason}`);
 }

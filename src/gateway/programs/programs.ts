@@ -40,6 +40,7 @@ export class Programs {
   readonly #closed = new AbortController();
   /** Undefined until `connect`. */
   #requester: Requester | undefined;
+  #isDraining = false;
 
   constructor(options: ProgramsOptions) {
     this.#options = options;
@@ -55,12 +56,10 @@ export class Programs {
     const { config, logger } = this.#options;
     if (config.programs.length === 0) return;
     this.#requester = new Requester(connection);
-    // A request contains the state and the message. Both must fit, or the state could never be changed again.
-    const maxStateBytes = Math.floor(config.limits.maxPayload / 2);
     for (const { state } of config.programs) {
       if (state === undefined || this.#stores.has(state.bucket)) continue;
       const { bucket, replicas, ttl = 0 } = state;
-      const store = new NatsStore({ connection, bucket, replicas, ttlMs: ttl, maxStateBytes, logger });
+      const store = new NatsStore({ connection, bucket, replicas, ttlMs: ttl, logger });
       this.#stores.set(bucket, store);
       void this.#open(store, bucket, connection);
     }
@@ -74,6 +73,11 @@ export class Programs {
   /** Names of the kinds that this process should host in a membership, but cannot host now. @param canHost false: none can be hosted */
   missingIn(membership: string, canHost: boolean): readonly string[] {
     return this.#entriesIn(membership).flatMap((entry) => (canHost && this.#kinds.has(entry) ? [] : entry.kind));
+  }
+
+  /** From now on, actors that stop first complete their waiting calls. */
+  drain(): void {
+    this.#isDraining = true;
   }
 
   /** Ends the calls in flight with an error. */
@@ -102,7 +106,7 @@ export class Programs {
     });
     const { state } = entry;
     const shared: ProgramKind = {
-      ...{ program, tracing, isReentrant: entry.reentrant },
+      ...{ program, tracing, isReentrant: entry.reentrant, isDraining: () => this.#isDraining },
       states: state && { store: () => this.#stores.get(state.bucket)!, ttlMs: state.ttl, memory: this.#memory },
       durations: byName((code) => this.#durations.series({ membership: entry.in, kind: name, code })),
       logger: new ThrottledLogger(logger.child({ membership: entry.in })),
@@ -111,6 +115,7 @@ export class Programs {
       names: name,
       types: service.methods.flatMap(({ input, output }) => [input, output]),
       deduplicationWindowMs: Math.max(MIN_DEDUPLICATION_MS, program.timeoutMs),
+      passivatesInWindow: true,
       create: (init) => new ProgramActor(shared, init),
     };
     const kinds = [kind, programMarker(name)];

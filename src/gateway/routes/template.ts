@@ -27,6 +27,13 @@ const FILTERS: Readonly<Record<string, (text: string) => string>> = {
   upper: (text) => text.toUpperCase(),
   trim: (text) => text.trim(),
   sha256: (text) => createHash('sha256').update(text).digest('hex'),
+  unescape: (text) => {
+    try {
+      return decodeURIComponent(text);
+    } catch {
+      throw new ProtogateError('BAD_REQUEST', 'the filter unescape got text that is not valid escaped UTF-8; write a percent sign as %25');
+    }
+  },
 };
 
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;

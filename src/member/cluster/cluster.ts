@@ -140,6 +140,7 @@ export class Cluster {
         return this.#finder.find(identity, kind, lost);
       },
       findHere: (identity, kind) => this.#hosting?.findHere(identity, kind),
+      isEvicted: () => this.#eviction !== undefined,
       onMissing: (activation) => this.#broadcast?.activationMissing(activation),
     });
     this.system.eventStream.subscribe(BlockedByPeer, ({ memberId, address }) => {

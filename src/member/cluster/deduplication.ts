@@ -17,15 +17,22 @@ type MemberIdAt = (address: string) => string | undefined;
 
 /** Returns the kind with actors that drop duplicate requests, if it has a `deduplicationWindowMs`. */
 export function deduplicating(kind: ClusterKind, memberIdAt: MemberIdAt): ClusterKind {
-  const { deduplicationWindowMs: windowMs } = kind;
+  const { deduplicationWindowMs: windowMs, passivatesInWindow = false } = kind;
   if (windowMs === undefined) return kind;
-  const shared: Shared = { windowMs, memberIdAt, budget: new ByteBudget(MAX_BYTES), throttle: new Throttle(LOG_INTERVAL_MS) };
+  const shared: Shared = {
+    windowMs,
+    passivatesInWindow,
+    memberIdAt,
+    budget: new ByteBudget(MAX_BYTES),
+    throttle: new Throttle(LOG_INTERVAL_MS),
+  };
   return { ...kind, create: (init) => new DeduplicatingActor(kind.create(init), shared) };
 }
 
 /** The parts that all actors of a kind share. */
 interface Shared {
   readonly windowMs: number;
+  readonly passivatesInWindow: boolean;
   readonly memberIdAt: MemberIdAt;
   readonly budget: ByteBudget;
   readonly throttle: Throttle;
@@ -63,7 +70,7 @@ class DeduplicatingActor implements VirtualActor {
 
   /** The actor must not stop while it remembers requests, because its next activation would not recognize duplicates. */
   mayPassivate(): boolean {
-    if (this.#timer !== undefined) return false;
+    if (this.#timer !== undefined && !this.#shared.passivatesInWindow) return false;
     return this.#actor.mayPassivate?.() ?? true;
   }
 

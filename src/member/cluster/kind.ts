@@ -63,6 +63,12 @@ export interface ClusterKind {
    * @default no deduplication (C#: opt-in, one minute)
    */
   readonly deduplicationWindowMs?: number;
+  /**
+   * Lets an idle activation stop although it still remembers requests. Set it if the actor replies to every request: a caller that has its
+   * reply does not repeat the request.
+   * @default false: such activations count for `ClusterOptions.maxActivations` until their window has ended
+   */
+  readonly passivatesInWindow?: boolean;
 }
 
 /**

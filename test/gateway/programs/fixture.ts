@@ -39,6 +39,10 @@ export class Request {
     this.#message = message;
   }
 
+  get replySubject(): string {
+    return this.#message.reply ?? '';
+  }
+
   get text(): string {
     return this.#message.string();
   }

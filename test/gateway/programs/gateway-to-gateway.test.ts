@@ -36,6 +36,7 @@ describe('a program that is another gateway', () => {
       }),
       system.gateway('grain', {
         memberships: [west],
+        routes: [{ subject: 'hello.*.*', kind: 'Hello', membership: 'west', identity: '$(1|unescape)', method: '$2' }],
         programs: [
           { kind: 'Slow', in: 'west' },
           { kind: 'Counter', in: 'west', subject: 'east.Counter.{identity}.{method}' },
@@ -82,6 +83,18 @@ describe('a program that is another gateway', () => {
     const direct = await system.request('grain.Failing.a.Fail');
     assert.deepEqual(direct, { code: 'GRAIN_FAILED', reason: 'OUT_OF_STOCK', message: 'OUT_OF_STOCK: no more books', retryable: false });
     assert.deepEqual(await system.request('east.Failing.a.Fail', {}, { 'Grain-Membership': 'east-cs' }), direct);
+  });
+
+  it('reaches the same identity through a route', async () => {
+    const { message } = await system.request('hello.a%2Eb%20100%25.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'a.b 100%' });
+    assert.equal(JSON.parse(String(message)).identity, 'a.b 100%');
+  });
+
+  it('gets no values of the body in errors, because it logs them', async () => {
+    const messageOf = async (headers = {}) =>
+      String((await system.request('grain.Slow.a.Sleep', { millis: 'secret' }, headers))['message']);
+    assert.match(await messageOf({ 'X-A': 'b' }), /secret/);
+    assert.equal(await messageOf({ 'Grain-Kind': 'Slow' }), 'millis: expected int32');
   });
 
   it('keeps the deadline', async () => {

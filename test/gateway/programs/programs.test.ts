@@ -188,7 +188,7 @@ describe('a program in a C# cluster', () => {
     const first = assert.rejects(within('200ms'), { reason: 'TIMEOUT', message: /may have been handled/ });
     const request = await hello.next();
     const patient = within('20s');
-    await Promise.all([first, assert.rejects(within('400ms'), { reason: 'TIMEOUT', message: /was not sent within 400 ms/ })]);
+    await Promise.all([first, assert.rejects(within('400ms'), { reason: 'TIMEOUT', message: /was not sent within 380 ms/ })]);
     assert.deepEqual(hello.waiting, []);
     request.reply();
     const { timeoutMs } = await hello.reply({ message: 'last' });
@@ -254,9 +254,9 @@ describe('a program in a C# cluster', () => {
 });
 
 describe('gateways with programs', { concurrency: true }, () => {
-  const config = (name: string, rest: object = {}) => ({
+  const config = (name: string, rest: object = {}, entry: object = {}) => ({
     memberships: [system.membership(name, 'go')],
-    programs: [{ kind: 'Hello', in: name, subject: `${name}-program.{identity}` }],
+    programs: [{ kind: 'Hello', in: name, subject: `${name}-program.{identity}`, ...entry }],
     ...rest,
   });
 
@@ -275,6 +275,52 @@ describe('gateways with programs', { concurrency: true }, () => {
     await admitted;
   });
 
+  it('release the capacity of waiting calls at their deadline', async () => {
+    const program = await system.program('expiring-program.*');
+    await system.gateway('expiring', config('expiring', { limits: { inFlight: 6 } }));
+    const call = (timeout: string) => system.request('expiring.Hello.a.SayHello', {}, { 'Grain-Timeout': timeout });
+    const first = call('25s');
+    const request = await program.next();
+    for (let i = 0; i < 8; i++) assert.equal((await call('100ms'))['code'], 'TIMEOUT');
+    request.reply();
+    await first;
+  });
+
+  it('move the waiting calls of an identity to a gateway that joins, so that the program gets each of them once', async () => {
+    const program = await system.program('moving-program.*');
+    const moving = config('moving', {}, { timeout: '1m' });
+    const first = await system.gateway('moving', moving);
+    const client = await system.join('moving', 'go');
+    const identities = Array.from({ length: 20 }, (_, i) => `user-${i * 7919}`);
+    const call = (identity: string, name: string) => HelloClient.of(client, identity).sayHello({ name }, { timeoutMs: 60_000 });
+    const calls = identities.flatMap((identity) => [call(identity, '1'), call(identity, '2')]);
+    await eventually(() => program.waiting.length === identities.length);
+    const inFlight = program.waiting.splice(0);
+    const second = await system.gateway('moving', moving);
+    await eventually(() => client.members.length === 2);
+    const moved = identities.filter((identity) => client.ownerOf(identity, 'Hello') === second.addresses.memberships['moving']);
+    const counted = new RegExp(`^protogate_program_call_duration_seconds_count{.*code="CANCELLED"} ${moved.length}$`, 'm');
+    await eventually(async () => assert.match(await metricsOf(first), counted));
+    for (const request of inFlight) request.reply();
+    const replying = setInterval(() => {
+      for (const request of program.waiting) request.reply();
+      inFlight.push(...program.waiting.splice(0));
+    }, 5);
+    await Promise.all(calls).finally(() => clearInterval(replying));
+    assert.equal(inFlight.filter(({ text }) => text === '{"name":"2"}').length, identities.length);
+  });
+
+  it('accept a reply only on the exact subject of its request', async () => {
+    const program = await system.program('forged-program.*');
+    await system.gateway('forged', config('forged'));
+    const [, seen] = await Promise.all([system.request('forged.Hello.a.SayHello'), program.reply()]);
+    const call = system.request('forged.Hello.b.SayHello');
+    const request = await program.next();
+    system.nats.publish(seen.replySubject.replace(/\.1(?=\.|$)/, '.2'), '{"message":"forged"}');
+    request.reply({ message: 'real' });
+    assert.deepEqual(await call, { message: 'real' });
+  });
+
   it('apply the access rules', async () => {
     const program = await system.program('guarded-program.*');
     await system.gateway('guarded', config('guarded', { access: [{ door: 'nats', subject: 'guarded.Hello.public.*' }] }));
@@ -285,12 +331,13 @@ describe('gateways with programs', { concurrency: true }, () => {
 
   it('stop idle actors, but none whose request is in flight', async () => {
     const program = await system.program('idle-program.*');
-    const gateway = await system.gateway('idle', config('idle', { limits: { idleTimeout: '100ms' } }));
+    const gateway = await system.gateway('idle', config('idle', { limits: { idleTimeout: '100ms' } }, { timeout: '1m' }));
     const isActive = async (identity: string) => (await gateway.clusters.where('Hello', identity, { peek: true })).status === 'OK';
     const busy = system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1m' });
     const request = await program.next();
     await Promise.all([system.request('idle.Hello.done.SayHello'), program.reply()]);
-    await eventually(async () => !(await isActive('done')), { timeoutMs: 50_000 });
+    // Although it remembers its requests for a minute.
+    await eventually(async () => !(await isActive('done')), { timeoutMs: 30_000 });
     // An actor that is stopping would not get this call, and the error would be UNREACHABLE.
     const { code } = await system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1s' });
     assert.equal(code, 'TIMEOUT');
@@ -341,7 +388,12 @@ describe('gateways with programs', { concurrency: true }, () => {
     await eventually(() => !gateway.status().memberships['evicted']!.ready, { timeoutMs: 20_000 });
     request.reply({ message: 'first' });
     assert.deepEqual(await calls[0], { message: 'first' });
-    assert.match(String((await calls[1])!['message']), /was not sent: the gateway has left the cluster/);
+    await program.reply({ message: 'second' });
+    assert.ok(
+      gateway.clusters.members().some((member) => member.self && member.id !== id),
+      'the gateway has joined again',
+    );
+    assert.deepEqual(await calls[1], { message: 'second' });
   });
 
   it('host a kind as soon as its schema is in the bucket', async () => {

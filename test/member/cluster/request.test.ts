@@ -28,6 +28,7 @@ function setUp(t: { after(end: () => unknown): void }) {
     system,
     members,
     onMissing() {},
+    isEvicted: () => false,
     cache: new PidCache(10),
     findHere: () => undefined,
     find: async () => {

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Conversions } from '../../../src/gateway/programs/conversions.ts';
+
+it('other work runs between expensive conversions of small bodies, and they keep their order', async () => {
+  const conversions = new Conversions(new Turns(), 'a');
+  const order: (number | string)[] = [];
+  const convert = (i: number) => () => {
+    for (const end = performance.now() + 10; performance.now() < end; );
+    order.push(i);
+  };
+  setImmediate(() => order.push('other'));
+  await Promise.all([1, 2, 3, 4].map((i) => conversions.run(10, convert(i))));
+  assert.deepEqual(order, [1, 'other', 2, 3, 4]);
+});
