@@ -1,6 +1,6 @@
 import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
 
-/** Conversions can use half of the time at once, and this much more, in ms. */
+/** Conversions run at once while they use at most half of the time. They can exceed this share by this time, in ms. */
 const BURST_MS = 5;
 
 /**

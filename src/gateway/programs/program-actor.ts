@@ -74,6 +74,8 @@ export class ProgramActor implements VirtualActor {
   }
 
   #expire(pending: PendingCall): void {
+    // A timer can fire a little early. The request must not be sent after this error.
+    pending.call.deadlineMs = 0;
     pending.caller.fail(timedOut(pending.call));
     if (this.#waiting?.delete(pending)) this.#release(pending);
   }

@@ -5,7 +5,7 @@ import { toApiError } from '../api-error.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
 
-// The way of an error: from the reply of a program, through the error reply of its actor, to a caller of the NATS or HTTP API.
+// An error has three forms: the reply of a program, the error reply of its actor, and the error for a caller of the NATS or HTTP API.
 
 /** Larger bodies of errors are ignored. */
 const MAX_BODY_BYTES = 64 * 1024;

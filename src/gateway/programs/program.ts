@@ -53,7 +53,7 @@ export interface ProgramCall {
   readonly bytes: number;
   readonly timeoutMs: number;
   /** In ms of `performance.now`. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** Number of requests that were sent for this call. */
   attempts: number;
 }
