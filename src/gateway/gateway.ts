@@ -212,14 +212,13 @@ class Gateway implements RunningGateway {
     if (this.#draining) return;
     this.#draining = true;
     this.clusters.stopWaiting();
-    this.#programs.drain();
     const deadline = AbortSignal.timeout(this.#config.limits.drainTimeout);
     await unlessAborted(Promise.all([this.#nats?.drain(deadline).catch(() => {}), this.#http?.drain()]), deadline);
     // Drain the calls after the APIs, because NATS can still deliver calls until it has removed this gateway from the queue group.
     await this.clusters.drain(deadline);
     // Actors of one membership may call actors of another, so no membership leaves before all activations have stopped.
     const startedMs = performance.now();
-    await Promise.all(this.#memberships.map((membership) => membership.stopActivations()));
+    await this.#programs.drain(Promise.all(this.#memberships.map((membership) => membership.stopActivations())), deadline);
     await this.#offers.drain(startedMs);
     await Promise.all(this.#memberships.map((membership) => membership.leave()));
   }

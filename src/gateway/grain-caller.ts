@@ -335,7 +335,7 @@ export class GrainCaller implements ClusterClient {
 
   /** Replaces the error of a request by KindUnresponsive if no actor of the kind replies. */
   #checkKind(error: unknown, membership: Membership, kind: string, call: GrainCall): unknown {
-    if (!(error instanceof ProtogateError)) return error;
+    if (!(error instanceof ProtogateError) || error instanceof KindUnresponsive) return error;
     // Ignore the timeout if the deadline was shorter than the default: such a deadline can be too short for any actor.
     const hadTime = this.#timeoutOf(call) >= this.#limits.requestTimeout;
     if (error.code !== 'UNREACHABLE' && !(error.code === 'TIMEOUT' && hadTime)) return error;

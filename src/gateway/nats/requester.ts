@@ -4,11 +4,15 @@ import { SlotTable } from '../../member/actor/slot-table.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { type Headers, isNoResponders, type Message } from './client/message.ts';
 
+/** A server that needs longer for a PING, in ms, may not have delivered the messages before it. */
+const FROZEN_MS = 500;
+
 interface PendingRequest {
   readonly subject: string;
   /** The random end of the reply subject. Without it, the receiver of one request could reply to other requests. */
   readonly token: string;
   readonly timer: NodeJS.Timeout;
+  readonly timeoutMs: number;
   readonly resolve: (reply: Message) => void;
   readonly reject: (error: ProtogateError) => void;
 }
@@ -37,14 +41,14 @@ export class Requester {
 
   /**
    * Resolves with the first reply. The caller limits the number of pending requests.
-   * @throws ProtogateError TIMEOUT; UNREACHABLE (no connection, no subscriber); DENIED (NATS permissions); TOO_LARGE (`max_payload`); STOPPED
+   * @throws ProtogateError TIMEOUT; UNREACHABLE (no connection, no subscriber, no permission); TOO_LARGE (`max_payload`); STOPPED
    */
   request(subject: string, data: Uint8Array, headers: Headers, timeoutMs: number): Promise<Message> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new ProtogateError('STOPPED', 'the gateway is stopping');
-      const timer = setTimeout(() => this.#take(id)?.reject(noReply(subject, timeoutMs)), timeoutMs);
+      const timer = setTimeout(() => void this.#onTimeout(id), timeoutMs);
       const token = randomUUID();
-      const id = this.#pending.add({ subject, token, timer, resolve, reject });
+      const id = this.#pending.add({ subject, token, timer, timeoutMs, resolve, reject });
       const result = this.#connection.publish(subject, data, headers, `${this.#inbox}${id}.${token}`);
       if (result === 'sent') return;
       this.#take(id);
@@ -70,10 +74,20 @@ export class Requester {
     else request.resolve(reply);
   }
 
+  /** A frozen server delivers the request when it resumes. The receiver then gets its whole time again. Never rejects. */
+  async #onTimeout(id: number): Promise<void> {
+    const startedMs = performance.now();
+    await this.#connection.flush();
+    const request = this.#pending.get(id);
+    if (request === undefined) return;
+    if (performance.now() - startedMs > FROZEN_MS) request.timer.refresh();
+    else this.#take(id)?.reject(noReply(request.subject, request.timeoutMs));
+  }
+
   #onRefused(subject: string): void {
     const text = `the NATS server does not permit the gateway to publish to ${subject}: add the permission to its NATS user`;
     for (const [id, request] of this.#pending.entries())
-      if (request.subject === subject) this.#take(id)?.reject(new ProtogateError('DENIED', text));
+      if (request.subject === subject) this.#take(id)?.reject(new ProtogateError('UNREACHABLE', text));
   }
 
   #take(id: number): PendingRequest | undefined {

@@ -14,7 +14,7 @@ export interface ProgramKind extends Observers {
   readonly isReentrant: boolean;
   /** Undefined for a program without state. */
   readonly states: StateStore | undefined;
-  /** Whether the gateway drains. No other gateway activates its identities until it has left. */
+  /** Whether the gateway is about to leave, and its actors have time for their waiting calls. */
   readonly isDraining: () => boolean;
 }
 
@@ -82,22 +82,40 @@ export class ProgramActor implements VirtualActor {
 
   /** Runs a call, and then those that wait. Never rejects. */
   async #run(first: PendingCall): Promise<void> {
-    const { program } = this.#kind;
     this.#inFlight++;
     for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
-      const { call, caller } = pending;
       try {
-        caller.reply(await (this.#state === undefined ? program.call(call) : this.#callWithState(call, this.#state)));
+        while (!(await this.#attempt(pending)));
       } catch (error) {
-        caller.fail(error);
+        pending.caller.fail(error);
       }
       this.#release(pending);
     }
     if (--this.#inFlight === 0) this.#onIdle?.();
   }
 
+  /** Returns false if the call must be repeated. */
+  async #attempt({ call, caller }: PendingCall): Promise<boolean> {
+    const { program } = this.#kind;
+    // If this process was frozen, another gateway may have completed this call, and later ones too.
+    const isEvicted = await this.#init.cluster.isEvicted();
+    if (caller.expectsReply && (isEvicted || this.#hasSuccessor)) {
+      caller.redirect();
+      return true;
+    }
+    if (isEvicted) throw new ProtogateError('UNREACHABLE', `the request to ${call.subject} was not sent: the gateway was evicted`);
+    try {
+      caller.reply(await (this.#state === undefined ? program.call(call) : program.callWithState(call, this.#state)));
+      return true;
+    } catch (error) {
+      if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
+      this.#reportConflict();
+      if (call.attempts > 1) throw error;
+      return false;
+    }
+  }
+
   #takeNext(): PendingCall | undefined {
-    if (this.#onIdle !== undefined) this.#redirectWaiting();
     const [next] = this.#waiting ?? [];
     if (next === undefined) this.#waiting = undefined;
     else this.#waiting?.delete(next);
@@ -109,18 +127,6 @@ export class ProgramActor implements VirtualActor {
     this.#kind.program.capacity.release(permit);
   }
 
-  async #callWithState(call: ProgramCall, state: ProgramState): Promise<EncodedMessage> {
-    for (;;) {
-      try {
-        return await this.#kind.program.callWithState(call, state);
-      } catch (error) {
-        if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
-        this.#reportConflict();
-        if (call.attempts > 1) throw error;
-      }
-    }
-  }
-
   #reportConflict(): void {
     const { identity, kind, self, cluster } = this.#init;
     const text = 'another activation or process has changed the state of a program: loading it again';
@@ -130,20 +136,25 @@ export class ProgramActor implements VirtualActor {
 
   /** The next activation of this identity in this process starts after the last call of this one. */
   async #stop(): Promise<void> {
-    this.#redirectWaiting();
     if (this.#inFlight > 0)
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
+        if (this.#hasSuccessor) this.#redirectWaiting();
       });
     this.#state?.forget();
   }
 
   /**
-   * Called while this actor stops, for example because its identity has moved. After 5 s without a reply, callers send their calls to the next
-   * activation (cluster.md §5.2). So the program would get them twice if they also stayed here. Calls without a sender are not sent again.
+   * Whether callers can reach another activation, for example because the identity has moved. They send it their calls after 5 s without a reply
+   * (cluster.md §5.2), so the program would get these calls twice if they also ran here. Calls without a sender are not sent again.
    */
+  get #hasSuccessor(): boolean {
+    if (this.#onIdle === undefined) return false;
+    const { cluster, identity, kind } = this.#init;
+    return !(this.#kind.isDraining() && cluster.joined && cluster.ownerOf(identity, kind) === cluster.address);
+  }
+
   #redirectWaiting(): void {
-    if (this.#kind.isDraining() && this.#init.cluster.joined) return;
     for (const pending of this.#waiting ?? []) {
       if (!pending.caller.expectsReply) continue;
       this.#waiting?.delete(pending);

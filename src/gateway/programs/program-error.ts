@@ -4,12 +4,14 @@ import type { GrainErrorInfo } from '../../member/dialects/index.ts';
 import { toApiError } from '../api-error.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
+import { KindUnresponsive } from '../unresponsive-kinds.ts';
 
 // An error has three forms: the reply of a program, the error reply of its actor, and the error for a caller of the NATS or HTTP API.
 
 /** Larger bodies of errors are ignored. */
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_REASON_LENGTH = 200;
+const FROM_PROGRAM = 'reply from ';
 const KEYS = ['message', 'reason', 'retryable', 'metadata'] as const;
 
 /** The JSON body of an error, as gateways write it (docs/ERRORS.md). Programs can write any other values. */
@@ -27,16 +29,16 @@ export function errorInReply({ headers, data }: Message, subject: string): Grain
   const reason = printable((code === 'GRAIN_FAILED' ? textOf(body.reason) : code) ?? '').slice(0, MAX_REASON_LENGTH);
   const message = withoutReason(printable(description || (textOf(body.message) ?? '')), reason) || reason || 'the program has failed';
   // Such a code could also come from this gateway, so the message names its source.
-  const source = isApiErrorCode(reason) ? ` (reply from ${subject})` : '';
+  const source = isApiErrorCode(reason) ? `${FROM_PROGRAM}${subject}: ` : '';
   const retryable = typeof body.retryable === 'boolean' ? body.retryable : isRetryable(reason);
-  return new GrainError(reason, message + source, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
+  return new GrainError(reason, source + message, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
 }
 
 /** The error reply of the actor. As in federation, the message of an error code begins with this code, for C# before 1.8. */
 export function errorForMembers(thrown: unknown): GrainErrorInfo {
   const isReported = thrown instanceof ProtogateError && (thrown instanceof GrainError || thrown.code === 'STATE_CONFLICT');
   // Not `textForCaller`, which can quote the reply of the program, and with it the state.
-  const error = isReported ? thrown : toApiError(thrown);
+  const error = isReported ? thrown : toApiError(isSetupError(thrown) ? new ProtogateError('UNREACHABLE', thrown.message) : thrown);
   const { reason, metadata } =
     error instanceof GrainError ? error : { reason: error.code, metadata: { retryable: String(error.retryable) } };
   const message = printable(isApiErrorCode(reason) ? `${reason}: ${error.message}` : error.message);
@@ -49,7 +51,15 @@ export function errorForMembers(thrown: unknown): GrainErrorInfo {
  */
 export function errorForApis({ reason, message, metadata: { retryable } }: GrainErrorInfo): ProtogateError | undefined {
   if (!isApiErrorCode(reason) || reason === 'INTERNAL') return undefined;
-  return new ProtogateError(reason, withoutReason(message, reason), retryable === undefined ? {} : { retryable: retryable === 'true' });
+  const text = withoutReason(message, reason);
+  // The program, NATS or the bucket is not available. The message is not the cause, so a stream waits.
+  if (reason === 'UNREACHABLE' && !text.startsWith(FROM_PROGRAM)) return new KindUnresponsive(reason, text);
+  return new ProtogateError(reason, text, retryable === undefined ? {} : { retryable: retryable === 'true' });
+}
+
+/** The bucket has another TTL. The same call succeeds when the operator has changed it. */
+function isSetupError(thrown: unknown): thrown is ProtogateError {
+  return thrown instanceof ProtogateError && thrown.code === 'CONFIG_INVALID';
 }
 
 /** Removes the reason from the beginning of a message, so that each gateway can add it again. */

@@ -4,6 +4,7 @@ import { ByteBudget } from '../../common/byte-budget.ts';
 import { toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { until } from '../../common/time-limit.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
 import { dialects } from '../../member/dialects/index.ts';
 import { DURATION_BOUNDS_MS } from '../api/call-counts.ts';
@@ -33,6 +34,7 @@ export class Programs {
   readonly #options: ProgramsOptions;
   /** An entry has a kind as soon as the schemas define it. It keeps the kind, because a change of kinds means joining the cluster again. */
   readonly #kinds = new Map<ProgramConfig, readonly ClusterKind[]>();
+  readonly #programs: Program[] = [];
   readonly #memory = new ByteBudget(MAX_CACHED_BYTES);
   readonly #durations: SeriesHistogram;
   /** By the name of the bucket. */
@@ -75,9 +77,16 @@ export class Programs {
     return this.#entriesIn(membership).flatMap((entry) => (canHost && this.#kinds.has(entry) ? [] : entry.kind));
   }
 
-  /** From now on, actors that stop first complete their waiting calls. */
-  drain(): void {
+  /**
+   * Lets the actors complete their waiting calls until `stopping` settles. Then waits for the requests in flight, because their callers would send
+   * them again after this gateway has left.
+   * @param signal ends the wait
+   */
+  async drain(stopping: Promise<unknown>, signal: AbortSignal): Promise<void> {
     this.#isDraining = true;
+    await stopping;
+    this.#isDraining = false;
+    await until(() => signal.aborted || this.#programs.every(({ capacity }) => capacity.calls === 0), Number.POSITIVE_INFINITY);
   }
 
   /** Ends the calls in flight with an error. */
@@ -104,6 +113,7 @@ export class Programs {
       ...{ config: entry, cluster: membership.cluster, dialect, limits: config.limits, schemas, transcoder, turns },
       requester: () => this.#requester!,
     });
+    this.#programs.push(program);
     const { state } = entry;
     const shared: ProgramKind = {
       ...{ program, tracing, isReentrant: entry.reentrant, isDraining: () => this.#isDraining },

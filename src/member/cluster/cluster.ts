@@ -140,7 +140,7 @@ export class Cluster {
         return this.#finder.find(identity, kind, lost);
       },
       findHere: (identity, kind) => this.#hosting?.findHere(identity, kind),
-      isEvicted: () => this.#eviction !== undefined,
+      hasEnded: (isRetry) => this.#stage === 'left' || (isRetry && this.#eviction !== undefined),
       onMissing: (activation) => this.#broadcast?.activationMissing(activation),
     });
     this.system.eventStream.subscribe(BlockedByPeer, ({ memberId, address }) => {
@@ -239,6 +239,15 @@ export class Cluster {
   get joined(): boolean {
     if (this.#stage !== 'joined' || this.#eviction !== undefined) return false;
     return this.#client === undefined ? this.#registration?.isComplete === true : this.#client.problem === undefined;
+  }
+
+  /**
+   * Whether this member was evicted. If this process was frozen, waits until the provider has checked the registration. Messages wait for
+   * this check automatically. Call this method before other work that only one activation may do. Never rejects.
+   */
+  async isEvicted(): Promise<boolean> {
+    await this.#suspension.over();
+    return this.#eviction !== undefined;
   }
 
   /** Why this process cannot call actors yet. Undefined if nothing is wrong, or if it has joined. */

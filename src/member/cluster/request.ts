@@ -177,8 +177,11 @@ export interface ClusterRequestsDeps {
   readonly find: ActivationFinder['find'];
   /** See `IdentityLookup.findHere`. */
   readonly findHere: (identity: string, kind: string) => PID | undefined;
-  /** An evicted member does not send a message again, because its own activations have ended. The caller can do this with a new Cluster. */
-  readonly isEvicted: () => boolean;
+  /**
+   * Whether this member has left, or is evicted and would send a message again. Its caller can then use a new Cluster instead of waiting for the
+   * deadline.
+   */
+  readonly hasEnded: (isRetry: boolean) => boolean;
 }
 
 /** Requests to virtual actors: finds the activation, sends the message, and retries until the caller's deadline (cluster.md §5.2). */
@@ -244,14 +247,13 @@ export class ClusterRequests {
 
   /** Retries until an activation is found or the deadline passes. Never rejects. @param lost the activation of an earlier attempt */
   async #findAndSend(request: ClusterRequest, lost: PID | undefined): Promise<void> {
-    const { cache, isEvicted, system } = this.#deps;
+    const { cache, hasEnded, system } = this.#deps;
     const { identity, kind, options } = request;
     try {
       if (lost !== undefined) await this.#pause(request);
       for (;;) {
         options.signal?.throwIfAborted();
-        if (lost !== undefined && isEvicted())
-          throw new ProtogateError('STOPPED', `${kind}/${identity} was lost, and this member was evicted`);
+        if (hasEnded(lost !== undefined)) throw new ProtogateError('STOPPED', `${kind}/${identity}: this member has left or was evicted`);
         const pid = cache.get(identity, kind) ?? (await this.#find(request, lost));
         const now = Math.ceil(system.nodeClock.now());
         if (pid !== undefined && this.#leftMs(request, now) <= 0) throw notActivated(request);

@@ -69,7 +69,7 @@ describe('a program that is another gateway', () => {
     });
     await assert.rejects(received(go, 'b'), {
       reason: 'DENIED',
-      message: 'DENIED: no access rule allows guarded.Hello.b.SayHello (reply from guarded.Hello.b.SayHello)',
+      message: 'DENIED: reply from guarded.Hello.b.SayHello: no access rule allows guarded.Hello.b.SayHello',
     });
     // The header of gateways does not change the identity that the rule has allowed.
     const { message } = await system.request('guarded.Hello.a.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'b' });
@@ -106,7 +106,7 @@ describe('a program that is another gateway', () => {
 
   it('keeps the error codes of the other gateway', async () => {
     await slow.stop();
-    const error = { code: 'UNREACHABLE', message: 'actor.Slow.b.Sleep has no subscriber (reply from grain.Slow.b.Sleep)', retryable: true };
+    const error = { code: 'UNREACHABLE', message: 'reply from grain.Slow.b.Sleep: actor.Slow.b.Sleep has no subscriber', retryable: true };
     assert.deepEqual(await system.request('east.Slow.b.Sleep'), error);
   });
 

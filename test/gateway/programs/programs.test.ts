@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { pack, unpack } from 'msgpackr';
 import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
@@ -138,7 +139,7 @@ describe('a program in a C# cluster', () => {
 
   it('can reply with an error code of the NATS API', async () => {
     const [error] = await Promise.all([system.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
-    assert.deepEqual(error, { code: 'DENIED', message: 'who? (reply from actor.Hello.e.SayHello)', retryable: false });
+    assert.deepEqual(error, { code: 'DENIED', message: 'reply from actor.Hello.e.SayHello: who?', retryable: false });
   });
 
   it('without a subscriber, all callers get UNREACHABLE with the subject', async () => {
@@ -245,11 +246,20 @@ describe('a program in a C# cluster', () => {
     assert.equal((await hello.reply()).headers['Nats-Msg-Id'], 'm1');
   });
 
+  it('lets the messages of a stream wait while it has no subscriber', async () => {
+    await (await system.nats.jetstreamManager()).streams.add({ name: 'FAILURES', subjects: ['failures'] });
+    const streams = [{ stream: 'FAILURES', durable: 'd', maxDeliver: 1, route: { kind: 'Failing', identity: 's', method: 'Crash' } }];
+    await system.gateway('waiting', { memberships: [system.membership('dotnet', 'csharp')], streams });
+    system.nats.publish('failures', '{}');
+    await eventually(() => system.logger.lines.some(({ message }) => message === 'messages wait: actor.Failing.s.Crash has no subscriber'));
+    await (await system.program('actor.Failing.s.Crash')).reply('');
+  });
+
   it('has metrics', async () => {
     const metrics = await metricsOf(gateway);
     const count = 'protogate_program_call_duration_seconds_count';
     assert.match(metrics, new RegExp(`^${count}{membership="dotnet",kind="hello.Counter",code="OK"} 2$`, 'm'));
-    assert.match(metrics, new RegExp(`^${count}{membership="dotnet",kind="hello.Failing",code="UNREACHABLE"} 4$`, 'm'));
+    assert.match(metrics, new RegExp(`^${count}{membership="dotnet",kind="hello.Failing",code="GRAIN_FAILED"} 1$`, 'm'));
   });
 });
 
@@ -396,6 +406,21 @@ describe('gateways with programs', { concurrency: true }, () => {
     assert.deepEqual(await calls[1], { message: 'second' });
   });
 
+  it('wait for a slow request in flight before they leave', async () => {
+    const program = await system.program('slow-program.*');
+    const gateway = await system.gateway('slow', config('slow', { limits: { drainTimeout: '1m' } }, { timeout: '1m' }));
+    const client = await system.join('slow', 'go');
+    const call = HelloClient.of(client, 'a').sayHello({}, { timeoutMs: 60_000 });
+    const request = await program.next();
+    const drained = gateway.drain();
+    // Other actors have 3 s. Nothing shows that this time has passed.
+    await sleep(4000);
+    assert.equal(client.members.length, 1);
+    request.reply({ message: 'Hi' });
+    assert.equal((await call).message, 'Hi');
+    await drained;
+  });
+
   it('host a kind as soon as its schema is in the bucket', async () => {
     const program = await system.program('late-program.*');
     const bucket = await system.nats.jetstream().views.kv('LATE');
@@ -410,4 +435,32 @@ describe('gateways with programs', { concurrency: true }, () => {
     const [reply] = await Promise.all([system.request('late.Hello.a.Say'), program.reply({ text: 'Hi' })]);
     assert.deepEqual(reply, { text: 'Hi' });
   });
+});
+
+it('a program gets no further request of an identity while a frozen NATS server has the previous one', async () => {
+  const frozen = await system.program('frozen-program.>');
+  const { clusters } = await system.gateway('frozen', {
+    memberships: [system.membership('frozen', 'go')],
+    programs: [{ kind: 'Hello', in: 'frozen', subject: 'frozen-program.{identity}', timeout: '400ms' }],
+  });
+  const json = 'application/json';
+  const call = () =>
+    clusters.call({
+      kind: 'Hello',
+      identity: 'a',
+      method: 'SayHello',
+      contentType: json,
+      accept: json,
+      body: Buffer.from(''),
+      headers: {},
+    });
+  system.server.pause();
+  try {
+    for (let i = 0; i < 4; i++) await assert.rejects(call(), { code: 'TIMEOUT' });
+  } finally {
+    system.server.resume();
+  }
+  await frozen.reply();
+  await system.nats.flush();
+  assert.deepEqual(frozen.waiting, []);
 });

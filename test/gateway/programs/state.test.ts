@@ -9,6 +9,7 @@ import { ByteBudget } from '../../../src/common/byte-budget.ts';
 import { ProgramState } from '../../../src/gateway/programs/program-state.ts';
 import { MemoryStore, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { failing } from '../federation/fixture.ts';
 import { metricsOf, ProgramSystem, type TestProgram } from './fixture.ts';
 
 const config = (system: ProgramSystem, name: string, state: object = { bucket: name }) => ({
@@ -136,7 +137,26 @@ describe('the state of a program', () => {
     await system.gateway('wrong', config(system, 'wrong', { bucket: 'a', ttl: '1h' }));
     const problem = 'NATS bucket a has no TTL: change its TTL to 1h';
     await eventually(() => system.logger.lines.some(({ level, message }) => level === 'error' && message.includes(problem)));
-    assert.match(String((await system.request('wrong.Counter.a.Current'))['message']), new RegExp(problem));
+    const { code, message } = await system.request('wrong.Counter.a.Current');
+    assert.match(`${code} ${message}`, new RegExp(`^UNREACHABLE ${problem}`));
+  });
+
+  it('is not changed by a gateway that was evicted while its request was in flight', async () => {
+    const evicted = await system.program('evicted-program.>');
+    const memberships = [system.membership('evicted', 'csharp')];
+    const other = await system.join('evicted', 'csharp', [failing]);
+    const host = await system.gateway('evicted', { ...config(system, 'evicted', { bucket: 'a' }), memberships });
+    await eventually(() => other.members.length === 2);
+    const call = system.request('evicted.Counter.a.Increment', {}, { 'Grain-Timeout': '25s' });
+    const request = await evicted.next();
+    const { id, address } = host.clusters.members().find(({ self }) => self)!;
+    await fetch(`${system.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
+    await eventually(() => !host.status().memberships['evicted']!.ready);
+    await bucket.put('hello=2ECounter.a', '30');
+    request.reply({ state: 6 });
+    // Only the caller sends the call again, and only if it still waits.
+    assert.equal((await evicted.reply()).headers['Grain-Attempt'], '1');
+    await call;
   });
 
   it('survives the end of NATS, and a request stays in flight meanwhile', async () => {

@@ -23,12 +23,12 @@ function setUp(t: { after(end: () => unknown): void }) {
     onTopology: () => {},
   });
   members.update([{ id: system.id, host: '127.0.0.1', port: 1, kinds: ['Person'] }]);
-  const owner = { answer: { status: 'UNAVAILABLE' } as LookupResult, lookups: 0 };
+  const owner = { answer: { status: 'UNAVAILABLE' } as LookupResult, lookups: 0, hasEnded: false };
   const requests = new ClusterRequests({
     system,
     members,
     onMissing() {},
-    isEvicted: () => false,
+    hasEnded: () => owner.hasEnded,
     cache: new PidCache(10),
     findHere: () => undefined,
     find: async () => {
@@ -51,6 +51,13 @@ function setUp(t: { after(end: () => unknown): void }) {
 }
 
 describe('a cluster request', () => {
+  it('ends when its member has left, and does not look for an activation until its deadline', async (t) => {
+    const { owner, requests } = setUp(t);
+    const reply = requests.request('Roger', 'Person', 'hi', { timeoutMs: 60_000 });
+    owner.hasEnded = true;
+    await assert.rejects(reply, { code: 'STOPPED' });
+  });
+
   it('is not sent again to a slow actor as long as the owner of the identity returns the same activation', async (t) => {
     const { clock, system, owner, requests, spawn } = setUp(t);
     const senders: PID[] = [];
