@@ -4,7 +4,7 @@ import { SlotTable } from '../../member/actor/slot-table.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { type Headers, isNoResponders, type Message } from './client/message.ts';
 
-/** A server that needs longer for a PING, in ms, may not have delivered the messages before it. */
+/** If a PING takes longer than this, in ms, the server has probably delayed the messages before it too. */
 const FROZEN_MS = 500;
 
 interface PendingRequest {
