@@ -395,6 +395,7 @@ describe('every error has its key and line', () => {
     ['broken reference', base.replace('orders', () => `"\${1x}"`), 'memberships[0].cluster', 4, /without NAME/],
     ['reference in a key', `${base}\${A:-x}: 1\n`, '', 1, /key that is not plain text/],
     ['not YAML', `${base}nats: [\n`, '', 8, /./],
+    ['a subject with placeholders and no quotes', 'programs:\n  - { subject: a.{identity}.{method} }\n', '', 2, /in quotes/],
     ['empty file', '', 'memberships', 1, /is missing/],
     ['only a comment', '# later\n', 'memberships', 1, /is missing/],
     ['tab', `${base}nats:\n\turl: x\n`, '', 8, /tab/i],

@@ -16,7 +16,7 @@ import {
 import { toError } from '../../common/errors.ts';
 import { type Interpolation, interpolate } from './interpolation.ts';
 import { formatPath, type Path } from './path.ts';
-import { ConfigError, type ConfigProblem, type Origin } from './problem.ts';
+import { ConfigError, type ConfigProblem, formatProblem, type Origin } from './problem.ts';
 
 /** Mappings, lists and scalars as written, before any check. */
 export type Tree = string | number | boolean | null | Tree[] | { [key: string]: Tree };
@@ -56,7 +56,8 @@ export function readDocument(file: string, text: string, env: Readonly<Record<st
       message: CONSTANT_MESSAGES.has(error.code) ? error.message : 'is not YAML; put text with special characters in quotes',
       origin: at(error.pos[0]),
     }));
-    throw new ConfigError(problems);
+    // The parser can report many errors for one line, for example for an unquoted `a.{identity}.{method}`.
+    throw new ConfigError([...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()]);
   }
   const reader = new TreeReader(document, interpolation, at);
   const tree = reader.read(document.contents, []) ?? {};

@@ -20,7 +20,7 @@ export class ConfigError extends ProtogateError {
   readonly problems: readonly ConfigProblem[];
 
   constructor(problems: readonly ConfigProblem[], options?: ErrorOptions) {
-    super('CONFIG_INVALID', [...new Set(problems.map(formatProblem))].join('\n'), options);
+    super('CONFIG_INVALID', problems.map(formatProblem).join('\n'), options);
     this.problems = problems;
   }
 }
