@@ -288,10 +288,12 @@ describe('gateways with programs', { concurrency: true }, () => {
   it('release the capacity of waiting calls at their deadline', async () => {
     const program = await system.program('expiring-program.*');
     await system.gateway('expiring', config('expiring', { limits: { inFlight: 6 } }));
-    const call = (timeout: string) => system.request('expiring.Hello.a.SayHello', {}, { 'Grain-Timeout': timeout });
-    const first = call('25s');
+    const hello = HelloClient.of(await system.join('expiring', 'go'), 'a', { timeoutMs: 60_000 });
+    // The caller waits for the error of the actor. Its own timeout would not show that the call has reached the actor.
+    const call = (timeout: string) => hello.sayHello({}, { headers: { 'Grain-Timeout': timeout } });
+    const first = call('1m');
     const request = await program.next();
-    for (let i = 0; i < 8; i++) assert.equal((await call('100ms'))['code'], 'TIMEOUT');
+    for (let i = 0; i < 8; i++) await assert.rejects(call('100ms'), { reason: 'TIMEOUT', message: /was not sent/ });
     request.reply();
     await first;
   });
