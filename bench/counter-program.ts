@@ -1,4 +1,4 @@
-// A program that is the actor `Counter`. It has no state, so that only the way of a request is measured.
+// A program that is the actor `Counter`. It has no state, so the benchmark measures only the request.
 import { connect } from 'nats';
 import { serve } from './commands.ts';
 

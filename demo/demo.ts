@@ -80,7 +80,7 @@ async function runDemo(): Promise<void> {
   const { clusters, missing, addresses } = system;
   for (const text of missing) print(`  ${text}`);
   const language = await startProgram(addresses.nats!);
-  title(`C# and Go nodes call each other's virtual actors, and a ${language} program that is one`);
+  title(`C# and Go nodes call each other's virtual actors, and a ${language} program`);
   await callOtherClusters(clusters, language);
   title('Programs that speak only NATS or HTTP call the same actors');
   await callOverNatsAndHttp(clusters, addresses.nats!, addresses.http!);

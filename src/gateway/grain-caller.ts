@@ -326,7 +326,7 @@ export class GrainCaller implements ClusterClient {
     return grain.encodeCall(index, input, this.#transcoder.toProtobuf(input, contentType, body, isFromTemplate));
   }
 
-  /** The actor of a program replies with an error if the program does not. Callers get it like an error of this gateway. @throws this error */
+  /** If a program does not reply, its actor replies with an error code such as TIMEOUT. @throws ProtogateError with this code */
   #checkProgram(received: unknown, membership: Membership, kind: string, call: GrainCall): void {
     const reply = received instanceof EncodedMessage && membership.dialect.grain.readReply(received.typeName, received.data);
     const error = reply && 'error' in reply && errorForApis(reply.error);

@@ -103,12 +103,12 @@ it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes
   /** Waits for more replies, and until the latest call of each caller has one. */
   const recovery = async (count: number) => {
     const [end, sinceMs] = [replies + count, performance.now()];
-    const isServed = (name: string) => calls.findLast(({ caller }) => caller === name)!;
+    const latestCallOf = (name: string) => calls.findLast(({ caller }) => caller === name)!;
     await eventually(
       () =>
         replies >= end &&
         Object.keys(callers)
-          .map(isServed)
+          .map(latestCallOf)
           .every((call) => 'value' in call && call.startedMs > sinceMs),
       PATIENCE,
     );
@@ -166,13 +166,13 @@ it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes
     'all errors say that the caller can retry',
   );
   // A killed gateway cannot reply, and NATS loses the messages in a killed server. All other calls must get a reply or an error.
-  const hasLostItsWay = ({ caller, startedMs, endedMs }: Call) =>
+  const overlapsKill = ({ caller, startedMs, endedMs }: Call) =>
     faults.some(
       ({ target, fromMs, toMs }) =>
         (target === 'gateway' || (target === 'server' && caller === 'nats')) && endedMs > fromMs && startedMs < toMs,
     );
   assert.deepEqual(
-    failed.filter((call) => call.retryable === undefined && !hasLostItsWay(call)),
+    failed.filter((call) => call.retryable === undefined && !overlapsKill(call)),
     [],
     'a reply or an error for each call',
   );

@@ -1,7 +1,7 @@
 import type { ProgramConfig } from '../config/index.ts';
 import { jetstreamErrorCode, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from '../nats/client/errors.ts';
 import type { JetStreamManager } from '../nats/client/jetstream.ts';
-import { ttlProblem } from '../persistence/nats-store.ts';
+import { bucketTtlProblem } from '../persistence/nats-store.ts';
 import { ProgramSubject } from '../programs/subject.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { problemIn } from './finding.ts';
@@ -35,7 +35,7 @@ function describe(program: ProgramConfig): Finding {
 async function examineBucket(manager: JetStreamManager, bucket: string, ttlMs: number): Promise<readonly Finding[]> {
   try {
     const { config } = await manager.streams.info(`KV_${bucket}`);
-    const problem = ttlProblem(bucket, Math.round(config.max_age / 1e6), ttlMs);
+    const problem = bucketTtlProblem(bucket, Math.round(config.max_age / 1e6), ttlMs);
     return problem === undefined ? [] : [problemIn(problem, '')];
   } catch (thrown) {
     // The gateway creates the bucket.

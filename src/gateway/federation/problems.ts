@@ -57,7 +57,7 @@ function* problemsOf(
       const message = `${name} is already offered in ${target} by another entry: choose another name with as`;
       yield { key: name === kind ? 'kind' : 'as', message };
     }
-    const message = ttlProblem(membership);
+    const message = memberTtlProblem(membership);
     if (message !== undefined) yield { key: 'to', message };
   }
   const forwarding = entries.find((other, position) => position !== index && isOfferedIn(from, kind, other));
@@ -74,7 +74,7 @@ export function whyOnlyClient({ role, lookup }: { role?: string | undefined; loo
 }
 
 /** Returns why `memberTtl` is too short for a membership in which the gateway hosts actors. Undefined if it is not. */
-export function ttlProblem({ name, dialect, memberTtl = MIN_TTL_MS }: Memberships[number]): string | undefined {
+export function memberTtlProblem({ name, dialect, memberTtl = MIN_TTL_MS }: Memberships[number]): string | undefined {
   if (!dialects[dialect].canEvictItself || memberTtl >= MIN_TTL_MS) return undefined;
   const reason = 'otherwise Go members can be evicted when this gateway is killed';
   return `memberships[].memberTtl of ${name} must be at least ${formatDuration(MIN_TTL_MS)}, ${reason}`;

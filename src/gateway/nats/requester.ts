@@ -74,7 +74,7 @@ export class Requester {
     else request.resolve(reply);
   }
 
-  /** A frozen server delivers the request when it resumes. The receiver then gets its whole time again. Never rejects. */
+  /** A frozen server delivers the request when it resumes. The timeout then starts again. Never rejects. */
   async #onTimeout(id: number): Promise<void> {
     const startedMs = performance.now();
     await this.#connection.flush();

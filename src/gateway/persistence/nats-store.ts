@@ -95,7 +95,7 @@ export class NatsStore implements Persistence {
 
   /**
    * Waits for the connection, finds or creates the bucket, and logs its durability. Rejects with UNREACHABLE (no JetStream, no reply),
-   * CONFIG_INVALID (the bucket has another TTL), or the signal's reason.
+   * CONFIG_INVALID (the bucket has a different TTL), or the signal's reason.
    */
   static async open(options: NatsStoreOptions, signal?: AbortSignal): Promise<NatsStore> {
     const store = new NatsStore(options);
@@ -245,7 +245,7 @@ export class NatsStore implements Persistence {
       throw error;
     });
     const status = await kv.status();
-    const problem = ttlProblem(bucket, status.ttl, ttlMs);
+    const problem = bucketTtlProblem(bucket, status.ttl, ttlMs);
     if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', problem);
     this.#logDurability(status);
     return kv;
@@ -265,7 +265,7 @@ export class NatsStore implements Persistence {
 }
 
 /** Describes the difference between the TTL of a bucket and the configured one. Undefined if there is none. 0 = no TTL. */
-export function ttlProblem(bucket: string, actualMs: number, wantedMs: number): string | undefined {
+export function bucketTtlProblem(bucket: string, actualMs: number, wantedMs: number): string | undefined {
   if (actualMs === wantedMs) return undefined;
   const problem = actualMs === 0 ? 'has no TTL' : `deletes state after ${formatDuration(actualMs)}`;
   const remedy =

@@ -1,10 +1,10 @@
 import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
 
-/** Conversions run at once while they use at most half of the time. They can exceed this share by this time, in ms. */
+/** Conversions may use half of the time of the event loop without waiting. This is the allowed burst above that rate, in ms. */
 const BURST_MS = 5;
 
 /**
- * Schedules the conversions of the bodies of one program, in their order. They run at once, unless they are large or take much of the time. Then
+ * Schedules the conversions of the bodies of one program, in order. They run at once, unless they are large or keep the event loop busy. Then
  * each one gets its own turn of the event loop. Size alone does not show the cost: 16 KiB of protobuf can be half a megabyte of JSON.
  */
 export class Conversions {

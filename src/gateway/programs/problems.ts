@@ -2,7 +2,7 @@ import { toError } from '../../common/errors.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { GatewayConfig, MembershipConfig, ProgramConfig } from '../config/schema.ts';
-import { ttlProblem, unknownMembership, whyOnlyClient } from '../federation/problems.ts';
+import { memberTtlProblem, unknownMembership, whyOnlyClient } from '../federation/problems.ts';
 import { findKindProblem } from '../kind-problem.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -64,7 +64,7 @@ function* hostingProblems({ in: name, timeout = 0 }: ProgramConfig, { nats, memb
   const reason = membership && whyOnlyClient(membership);
   if (membership === undefined) yield ['in', unknownMembership(name, memberships)];
   else if (reason !== undefined) yield ['in', `${name} cannot host actors, because this gateway is only a client there (${reason})`];
-  const tooShort = membership && ttlProblem(membership);
+  const tooShort = membership && memberTtlProblem(membership);
   if (tooShort !== undefined) yield ['in', tooShort];
   if (timeout > limits.maxTimeout) yield ['timeout', 'is above limits.maxTimeout'];
 }
@@ -96,7 +96,7 @@ function* subjectProblems(program: ProgramConfig, { nats, routes, streams }: Gat
 function* stateProblems(program: ProgramConfig, earlier: readonly ProgramConfig[], { nats }: GatewayConfig): Iterable<Problem> {
   const { state, reentrant, contentType } = program;
   if (state === undefined) return;
-  if (reentrant) yield ['reentrant', 'cannot be combined with state: concurrent calls would undo the changes of each other'];
+  if (reentrant) yield ['reentrant', 'cannot be combined with state: concurrent calls would overwrite the same state'];
   if (contentType !== 'application/json')
     yield ['contentType', 'must be application/json with state, because the state is a JSON document'];
   if (state.bucket === nats?.schemaBucket) yield ['state.bucket', 'is also nats.schemaBucket: choose another bucket'];

@@ -23,7 +23,7 @@ interface PendingCall {
   readonly call: ProgramCall;
   readonly caller: Caller;
   readonly permit: Permit;
-  /** Ends at the deadline. */
+  /** Fires at the deadline. */
   readonly timer: NodeJS.Timeout;
 }
 
@@ -37,7 +37,7 @@ export class ProgramActor implements VirtualActor {
   readonly #state: ProgramState | undefined;
   /** In the order of arrival. Calls wait only while another one is in flight. */
   #waiting: Set<PendingCall> | undefined;
-  /** A call stays in flight after its deadline, until the program has replied or its time has passed. */
+  /** A call stays in flight after its deadline, until the program has replied or `Program.timeoutMs` has passed. */
   #inFlight = 0;
   /** Set when this actor stops. Called after its last call. */
   #onIdle: (() => void) | undefined;

@@ -52,12 +52,12 @@ export function errorForMembers(thrown: unknown): GrainErrorInfo {
 export function errorForApis({ reason, message, metadata: { retryable } }: GrainErrorInfo): ProtogateError | undefined {
   if (!isApiErrorCode(reason) || reason === 'INTERNAL') return undefined;
   const text = withoutReason(message, reason);
-  // The program, NATS or the bucket is not available. The message is not the cause, so a stream waits.
+  // The program, NATS or the bucket is not available. A stream must then pause, and not count a failed delivery.
   if (reason === 'UNREACHABLE' && !text.startsWith(FROM_PROGRAM)) return new KindUnresponsive(reason, text);
   return new ProtogateError(reason, text, retryable === undefined ? {} : { retryable: retryable === 'true' });
 }
 
-/** The bucket has another TTL. The same call succeeds when the operator has changed it. */
+/** The TTL of the bucket differs from the configuration. The same call succeeds when the operator has changed it. */
 function isSetupError(thrown: unknown): thrown is ProtogateError {
   return thrown instanceof ProtogateError && thrown.code === 'CONFIG_INVALID';
 }

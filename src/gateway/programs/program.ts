@@ -84,7 +84,7 @@ export class Program {
     this.#entry = `${config.kind} in ${cluster} to ${this.#subject.text}`;
   }
 
-  /** Takes little time, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
+  /** Must be fast, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
   read(message: EncodedMessage, identity: string, ofCaller: Headers | undefined): ProgramCall {
     const { kind, in: membership, contentType } = this.#options.config;
     const timeoutMs = this.#timeoutOf(ofCaller);

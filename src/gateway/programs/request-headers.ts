@@ -13,7 +13,7 @@ const MAX_CALLER_HEADERS = MAX_HEADER_LINES - 10;
 /** Visible ASCII characters except the colon. */
 const NAME = /^[!-9;-~]+$/;
 const LINE_BREAK = /[\r\n]/;
-/** Clients remove spaces at the ends of a header, and some cannot read other characters than ASCII. Two identities could then look the same. */
+/** Clients remove spaces at the ends of a header, and some can read only ASCII. Two identities could then look the same. */
 const PLAIN_IDENTITY = /^[!-~](?:[ -~]*[!-~])?$/;
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
@@ -57,6 +57,7 @@ export function requestHeaders(ofCall: HeaderList, leftMs: number, attempt: numb
 
 /** @throws ProtogateError BAD_REQUEST if the identity is empty or contains a lone surrogate */
 function escapeIdentity(identity: string): string {
+  // Only for its errors: the subject does not always contain the identity.
   escapeToken(identity);
   return encodeURIComponent(identity);
 }

@@ -27,6 +27,7 @@ const FILTERS: Readonly<Record<string, (text: string) => string>> = {
   upper: (text) => text.toUpperCase(),
   trim: (text) => text.trim(),
   sha256: (text) => createHash('sha256').update(text).digest('hex'),
+  // Not `unescapeToken`: its error quotes the text, which can be a value of the body here.
   unescape: (text) => {
     try {
       return decodeURIComponent(text);

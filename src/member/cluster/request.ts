@@ -178,8 +178,8 @@ export interface ClusterRequestsDeps {
   /** See `IdentityLookup.findHere`. */
   readonly findHere: (identity: string, kind: string) => PID | undefined;
   /**
-   * Whether this member has left, or is evicted and would send a message again. Its caller can then use a new Cluster instead of waiting for the
-   * deadline.
+   * Whether this member has left. For a retry, also whether it was evicted. The request then fails at once, so that its caller can use a new
+   * Cluster.
    */
   readonly hasEnded: (isRetry: boolean) => boolean;
 }
@@ -374,9 +374,7 @@ export class ClusterRequests {
 }
 
 function withTimeLeft(headers: Headers | undefined, name: string, leftMs: number): Headers {
-  const copy = { ...headers };
-  copy[name] = `${Math.max(1, Math.floor(leftMs))}ms`;
-  return copy;
+  return { ...headers, [name]: `${Math.max(1, Math.floor(leftMs))}ms` };
 }
 
 function notStrings(identity: unknown, kind: unknown): ProtogateError {
