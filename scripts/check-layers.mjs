@@ -21,6 +21,7 @@ const READ_SECRETS = [
   'src/gateway/access.ts',
   'src/gateway/nats/client/dial-options.ts',
   'src/member/providers/consul/http.ts',
+  'src/member/providers/kubernetes/pod-api.ts',
 ];
 const revealing = modules
   .map(({ source }) => source)

@@ -75,6 +75,7 @@ export {
   type Subscriber,
 } from './member/dialects/index.ts';
 export { type ConsulOptions, consul } from './member/providers/consul/index.ts';
+export { type KubernetesOptions, kubernetes } from './member/providers/kubernetes/index.ts';
 export { type FixedMember, type FixedOptions, fixed } from './member/providers/static/index.ts';
 export {
   BlockedByPeer,

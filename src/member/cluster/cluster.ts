@@ -11,7 +11,7 @@ import type { Headers } from '../actor/envelope.ts';
 import type { PID } from '../actor/pid.ts';
 import type { RootContext } from '../actor/root-context.ts';
 import { type Dialect, dialects, isClusterDialect, type LookupName, type LookupResult, type PeekResult } from '../dialects/index.ts';
-import { BlockedByPeer, PeerBlockedItself } from '../remote/events.ts';
+import { BlockedByPeer, PeerBlockList } from '../remote/events.ts';
 import { Remote } from '../remote/remote.ts';
 import { PARTS } from './actor-parts.ts';
 import { checkAdvertisedAddress } from './advertised-address.ts';
@@ -148,7 +148,7 @@ export class Cluster {
       if (this.#members.byAddress(address)?.id === memberId) this.#evict(`${memberId} has blocked this member`);
       else this.remote.reportMalformed(address, 'the block list of a node that is not a member');
     });
-    this.system.eventStream.subscribe(PeerBlockedItself, ({ memberId }) => this.#members.departBlocked(memberId));
+    this.system.eventStream.subscribe(PeerBlockList, ({ memberId, blocked }) => this.#members.readBlockList(memberId, blocked));
     const { random = Math.random, gossipIntervalMs = 300 } = options;
     const parts = { system: this.system, remote: this.remote, members: this.#members, logger: this.#logger, random };
     if (isClusterDialect(dialect)) {

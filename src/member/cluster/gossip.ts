@@ -8,7 +8,7 @@ import type { ClusterDialect, GossipState } from '../dialects/dialect.ts';
 import { type GossipedTopology, heartbeatMessage, readActorCount, readTopology, topologyMessage } from '../dialects/gossip-values.ts';
 import type { GossipBoard } from '../dialects/identity-lookup.ts';
 import { type GossipDelta, GossipStore, type GossipUpdate } from './gossip-state.ts';
-import { addressOf, hostAndPortOf, type Member } from './member.ts';
+import { addressOf, asListed, hostAndPortOf, listedIdOf, type Member } from './member.ts';
 import type { MemberList } from './member-list.ts';
 import { neighborsOf } from './neighbors.ts';
 import type { Standing } from './provider.ts';
@@ -145,7 +145,7 @@ export class Gossip implements Process, GossipBoard {
     const others = all.length > MAX_GOSSIPED_LIST ? [] : all.filter(({ id }) => id !== system.id);
     // With static lists, a new member is missing from its own list until the others list it. It must not look like a blocked Go member.
     const self = members.byId(system.id) ?? { id: system.id, ...hostAndPortOf(system.address), kinds: [] };
-    this.set(dialect.gossip.keys.topology, topologyMessage(dialect.topology, { hash, members: [...others, self] }));
+    this.set(dialect.gossip.keys.topology, topologyMessage(dialect.topology, { hash, members: [...others.map(asListed), self] }));
   }
 
   set(key: string, message: Message): void {
@@ -253,7 +253,7 @@ export class Gossip implements Process, GossipBoard {
   }
 
   #onTopology(memberId: string, value: Uint8Array, sender: Member): void {
-    const { system, reportMalformed, onTopologyHash, onBlocked } = this.#deps;
+    const { system, members, reportMalformed, onTopologyHash, onBlocked } = this.#deps;
     const topology = readable(readTopology, value);
     if (topology === undefined) {
       reportMalformed(addressOf(sender), 'a gossiped topology that cannot be read');
@@ -261,10 +261,13 @@ export class Gossip implements Process, GossipBoard {
     }
     const { hash, blocked } = topology;
     // Members keep the ids of all members that have ever left.
-    this.#topologies.set(memberId, { hash, blocked: blocked.filter((id) => this.#byId(id) !== undefined) });
+    const known = [...(this.#expected ?? []), ...members.members];
+    const blockedIds = new Set(blocked);
+    const blockedMembers = known.filter((member) => blockedIds.has(member.id) || blockedIds.has(listedIdOf(member)));
+    this.#topologies.set(memberId, { hash, blocked: blockedMembers.map(({ id }) => id) });
     onTopologyHash(memberId, hash);
     if (blocked.includes(system.id)) onBlocked(`${memberId} gossips that this member is blocked`);
-    if (includesMember(topology, memberId)) this.#missing.delete(memberId);
+    if (this.#isListedIn(topology, memberId)) this.#missing.delete(memberId);
     else if (!this.#missing.has(memberId)) this.#missing.set(memberId, system.nodeClock.now());
   }
 
@@ -281,7 +284,7 @@ export class Gossip implements Process, GossipBoard {
       if (now - since < MISSING_MS) continue;
       this.#missing.set(memberId, now);
       const ids = members.members.map(({ id }) => id);
-      const hash = dialect.topology.hash(ids.filter((id) => !this.#missing.has(id)));
+      const hash = dialect.topology.hash(members.members.filter(({ id }) => !this.#missing.has(id)).map(listedIdOf));
       if (!ids.some((id) => id !== memberId && id !== system.id && this.#isMissingIn(id, memberId, hash))) continue;
       members.departBlocked(memberId);
     }
@@ -293,7 +296,12 @@ export class Gossip implements Process, GossipBoard {
     const topology = value && readable(readTopology, value);
     if (topology === undefined) return false;
     // The sender may have left out the other members (`MAX_GOSSIPED_LIST`).
-    return topology.members.length === 1 ? topology.hash === hash : !includesMember(topology, other);
+    return topology.members.length === 1 ? topology.hash === hash : !this.#isListedIn(topology, other);
+  }
+
+  #isListedIn({ members }: GossipedTopology, memberId: string): boolean {
+    const listedId = this.#byId(memberId)?.listedId ?? memberId;
+    return members.some(({ id }) => id === listedId);
   }
 
   #tick(): void {
@@ -321,7 +329,7 @@ export class Gossip implements Process, GossipBoard {
     const { dialect, system, silentMembers } = this.#deps;
     const { gossip } = dialect;
     const target = new PID(addressOf(member), dialect.names.gossip);
-    const memberId = gossip.memberIdIs === 'sender' ? system.id : member.id;
+    const memberId = gossip.memberIdIs === 'sender' ? system.id : listedIdOf(member);
     const informed = this.#informed;
     // Entries without a reply are sent again, because `commit` is only called after the reply.
     const senderPid = system.registry.requests.open(
@@ -365,8 +373,4 @@ function readable<T>(read: (value: Uint8Array) => T, value: Uint8Array): T | und
   } catch {
     return undefined;
   }
-}
-
-function includesMember({ members }: GossipedTopology, memberId: string): boolean {
-  return members.some(({ id }) => id === memberId);
 }

@@ -1,7 +1,7 @@
 import type { Logger } from '../../common/logger.ts';
 import { makeRoom } from '../../common/make-room.ts';
 import type { DialectMember, OwnerSelector } from '../dialects/dialect.ts';
-import { addressOf, type Member } from './member.ts';
+import { addressOf, asListed, listedIdOf, type Member } from './member.ts';
 import { ClusterTopology, EMPTY_TOPOLOGY } from './topology.ts';
 
 export interface MemberListDeps {
@@ -86,19 +86,31 @@ export class MemberList {
     this.depart(memberId, 'blocked by others');
   }
 
+  /**
+   * Removes a member that has blocked itself. All other ids in its block list are ignored, because newer Go blocks every member that ever
+   * left, and sometimes healthy members (go-s.md §8.10).
+   */
+  readBlockList(memberId: string, blocked: readonly string[]): void {
+    const listedId = this.byId(memberId)?.listedId;
+    if (blocked.some((id) => id === memberId || id === listedId)) this.departBlocked(memberId);
+  }
+
   #apply(): void {
-    const members = unique(this.#provided.filter((member) => !this.#departed.has(member.id))).sort(byId);
-    const hash = this.#deps.hash(members.map((member) => member.id));
-    const isSame = hash === this.#topology.hash && members.length === this.members.length;
+    const members = unique(this.#provided.filter((member) => !this.#departed.has(member.id) && !this.#departed.has(listedIdOf(member))));
+    members.sort(byId);
+    const listedIds = members.map(listedIdOf);
+    const hash = this.#deps.hash(listedIds);
+    const isSame = hash === this.#topology.hash && members.length === this.members.length && members.every(({ id }) => this.#byId.has(id));
     if (isSame && !(this.#deps.reusesIds && this.#haveOtherKinds(members))) return;
     const before = this.#byId;
     const now = new Map(members.map((member) => [member.id, member]));
     const joined = members.filter((member) => !before.has(member.id));
     const left = this.members.filter((member) => !now.has(member.id));
-    if (!this.#deps.reusesIds) for (const member of left) this.#addDeparted(member.id);
+    // A member stays for the others as long as its listed id stays, even if it has a different process now.
+    if (!this.#deps.reusesIds) for (const id of left.map(listedIdOf)) if (!listedIds.includes(id)) this.#addDeparted(id);
     this.#byId = now;
     this.#byAddress = new Map(members.map((member) => [addressOf(member), member]));
-    this.#owners = this.#deps.selector(members);
+    this.#owners = this.#deps.selector(members.map(asListed));
     this.#topology = new ClusterTopology(hash, members, joined, left);
     if (this.#deps.isClient && members.length === 0) this.#departed.clear();
     this.#deps.onTopology(this.#topology);

@@ -2,10 +2,23 @@ import { randomUUID } from 'node:crypto';
 
 /** A member of a Proto.Actor cluster, as its provider lists it. */
 export interface Member {
+  /** The id in its handshakes and its gossip. */
   readonly id: string;
+  /** The id in the member lists of the others, if it differs from `id`: Go members on Kubernetes have two ids (kubernetes.md §5). */
+  readonly listedId?: string;
   readonly host: string;
   readonly port: number;
   readonly kinds: readonly string[];
+}
+
+/** The id by which the others list a member, and block it when it has left. */
+export function listedIdOf({ id, listedId }: Member): string {
+  return listedId ?? id;
+}
+
+/** The member as the others list it. */
+export function asListed(member: Member): Member {
+  return member.listedId === undefined ? member : { ...member, id: member.listedId };
 }
 
 /** The ids of clients begin with this text, because a static member list may also lead to clients. */

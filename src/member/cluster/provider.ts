@@ -92,7 +92,7 @@ export type Identify = (address: string, signal: AbortSignal) => Promise<NodeIde
 export interface ProviderContext {
   readonly dialect: Dialect;
   readonly logger: Logger;
-  /** For providers that have only addresses (`fixed`). */
+  /** For providers whose lists do not have the ids of the nodes (`fixed`, and `kubernetes` with Go members). */
   readonly identify?: Identify;
   /**
    * What gossip shows about a node. For providers that register nothing (`fixed`).
@@ -101,5 +101,5 @@ export interface ProviderContext {
   readonly standingOf?: (member: Member) => Standing;
 }
 
-/** Creates the provider of one membership. `consul({…})` and `fixed({…})` return such a factory. */
+/** Creates the provider of one membership. `consul({…})`, `kubernetes()` and `fixed({…})` return such a factory. */
 export type ProviderFactory = (context: ProviderContext) => ClusterProvider;

@@ -79,7 +79,7 @@ export class Reachability {
     if (unreachable.length === 0) return;
     const text =
       `the member list contains addresses that cannot be reached: ${unreachable.join(', ')}. A member that has crashed is listed until its ` +
-      'TTL has passed. If it still runs, check memberships[].tls, the firewall and the host names';
+      'TTL has passed or its pod is not ready. If it still runs, check memberships[].tls, the firewall and the host names';
     throw new ProtogateError('UNREACHABLE', text);
   }
 

@@ -41,7 +41,7 @@ export class Registration {
   /** Whether this member can call others: it is listed, or there is an obstacle. */
   get isComplete(): boolean {
     const { members, system } = this.#deps;
-    return members.byId(system.id) !== undefined || (this.#obstacle !== undefined && members.members.length > 0);
+    return members.byId(system.id) !== undefined || this.#obstacle !== undefined;
   }
 
   /**

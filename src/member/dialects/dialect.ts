@@ -166,6 +166,18 @@ export interface ConsulDialect {
   readonly heartbeat: 'pass' | 'update';
 }
 
+/** How the Kubernetes provider of this dialect writes and reads pods (kubernetes.md §1). */
+export interface KubernetesDialect {
+  /** Members read the kinds from one label per kind, not from the annotation. */
+  readonly hasKindLabels: boolean;
+  /** Members prefer the labels `host` and `host-prefix` to the IP address of the pod. */
+  readonly hasHostLabels: boolean;
+  /** The id in the label is not the id in handshakes and gossip (kubernetes.md §5). */
+  readonly hasSecondId: boolean;
+  /** Members see no changes while one running pod of the cluster has incomplete labels (kubernetes.md §3). */
+  readonly stopsAtIncompletePod: boolean;
+}
+
 /** The constants, codecs and hashes of one generation of Proto.Actor nodes. The behavior is in `src/member/cluster`. */
 export interface Dialect {
   readonly name: 'csharp' | 'go' | 'classic';
@@ -208,6 +220,7 @@ export interface ClusterDialect extends Dialect {
   readonly placement: PlacementDialect;
   readonly pubSub: PubSubDialect;
   readonly consul: ConsulDialect;
+  readonly kubernetes: KubernetesDialect;
 }
 
 /** The identity lookups that members of this dialect can use. */

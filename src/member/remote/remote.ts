@@ -16,7 +16,7 @@ import { Delivery } from './delivery.ts';
 import { Diagnostics } from './diagnostics.ts';
 import { Endpoint } from './endpoint.ts';
 import { Endpoints } from './endpoints.ts';
-import { BlockedByPeer, PeerBlockedItself } from './events.ts';
+import { BlockedByPeer, PeerBlockList } from './events.ts';
 import { GrpcTransport, type GrpcTransportOptions, MAX_RECEIVE_BYTES } from './grpc-transport.ts';
 import { type PeerTraits, PLAIN_PEERS, WireGuard } from './guard.ts';
 import { identify, identifyClassic } from './identify.ts';
@@ -220,7 +220,7 @@ export class Remote {
             if (caller.isKnown) onBlocked(caller.memberId, caller.address);
             else if (peers.claimsMembership(caller)) this.#blockChecks.check(caller.address);
           },
-          onSelfBlocked: ({ memberId }) => eventStream.publish(new PeerBlockedItself(memberId)),
+          onBlockList: ({ memberId }, blocked) => eventStream.publish(new PeerBlockList(memberId, blocked)),
           onConnected: (address) => endpoints.markReachable(address),
           onForm: (memberId, address, form) => endpoints.setForm(memberId, address, form),
         });

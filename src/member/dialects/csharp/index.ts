@@ -6,6 +6,7 @@ import { ActivationResponseSchema } from './gen/activation_pb.ts';
 import { GossipRequestSchema, GossipResponseSchema } from './gen/gossip_pb.ts';
 import { gossip } from './gossip.ts';
 import { grain } from './grain.ts';
+import { kubernetes } from './kubernetes.ts';
 import { names } from './names.ts';
 import { partitionActivator } from './ownership.ts';
 import { partitionIdentity } from './partition-identity/index.ts';
@@ -28,6 +29,7 @@ export const csharp: ClusterDialect = {
   grain,
   pubSub,
   consul,
+  kubernetes,
   // Peers remove a member 50 ms after its Consul entry was removed (cluster.md §13).
   lingerMs: 500,
   ...clusterMessages(GossipRequestSchema, GossipResponseSchema, ActivationResponseSchema),

@@ -6,6 +6,7 @@ import { ActivationResponseSchema } from './gen/activation_pb.ts';
 import { GossipRequestSchema, GossipResponseSchema } from './gen/gossip_pb.ts';
 import { gossip } from './gossip.ts';
 import { grain } from './grain.ts';
+import { kubernetes } from './kubernetes.ts';
 import { names } from './names.ts';
 import { disthash } from './ownership.ts';
 import { placement } from './placement.ts';
@@ -26,6 +27,7 @@ export const go: ClusterDialect = {
   grain,
   pubSub,
   consul,
+  kubernetes,
   // The same time as in Go. If a Go node (since 2025-08) gets no reply, it may evict itself (go-s.md §4.2).
   lingerMs: 2000,
   hasSeveralWireForms: true,

@@ -1,10 +1,10 @@
 import type { Logger } from '../../../common/logger.ts';
 import type { ClientStart } from '../../cluster/provider.ts';
+import { Outage } from '../outage.ts';
 import type { ConsulAgent } from './agent.ts';
 import type { HealthEntry } from './entries.ts';
 import type { MemberView } from './member-view.ts';
 import type { ConsulSettings } from './options.ts';
-import { Outage } from './outage.ts';
 import { watchService } from './watch.ts';
 
 export interface MemberWatchOptions {

@@ -3,11 +3,11 @@ import type { Logger } from '../../../common/logger.ts';
 import { orAborted } from '../../../common/time-limit.ts';
 import { addressOf, type Member } from '../../cluster/member.ts';
 import type { ClusterProvider, ProviderStart } from '../../cluster/provider.ts';
+import { Outage } from '../outage.ts';
 import { ConsulAgent } from './agent.ts';
 import { requireAccess } from './diagnosis.ts';
 import { dialectOf, type HealthEntry } from './entries.ts';
 import type { ConsulSettings } from './options.ts';
-import { Outage } from './outage.ts';
 import { watchService } from './watch.ts';
 
 interface ListedNode {

@@ -6,15 +6,15 @@ import { orAborted } from '../../../common/time-limit.ts';
 import { addressOf, type Member } from '../../cluster/member.ts';
 import type { ClientStart, ClusterProvider, ProviderStart } from '../../cluster/provider.ts';
 import type { ClusterDialect } from '../../dialects/dialect.ts';
+import { backoffMs } from '../backoff.ts';
+import { Outage } from '../outage.ts';
+import { reachable } from '../reachable.ts';
 import { ConsulAgent, ConsulFailure } from './agent.ts';
-import { backoffMs } from './backoff.ts';
 import { diagnose, failingCheck, findOtherAgent, findOtherClusters, requireAccess, requireOneAgent } from './diagnosis.ts';
 import { dialectOf, EntryReader, type HealthEntry, isPassing, statusIndexOf } from './entries.ts';
 import { MemberView } from './member-view.ts';
 import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 import type { ConsulSettings } from './options.ts';
-import { Outage } from './outage.ts';
-import { reachable } from './reachable.ts';
 import { checkIdOf, recordOf, type ServiceRecord } from './record.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../../common/errors.ts';
+import { backoffMs } from '../backoff.ts';
 import type { ConsulAgent } from './agent.ts';
-import { backoffMs } from './backoff.ts';
 import type { HealthEntry } from './entries.ts';
 
 export interface WatchHandlers {

@@ -284,7 +284,8 @@ export class FixedProvider implements ClusterProvider {
     if (summary === this.#published) return;
     this.#published = summary;
     if (this.#obstacle !== undefined) this.#logger.warn({}, `this process hosts no actors: ${this.#obstacle}`);
-    onMembers(members, this.#obstacle);
+    // If no member replies, nothing can be called, so the join is not complete.
+    onMembers(members, members.length > 0 ? this.#obstacle : undefined);
     if (problem !== undefined) onRetry?.(`${problem} (provider.static.members)`);
   }
 }

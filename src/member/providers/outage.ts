@@ -1,4 +1,4 @@
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../common/logger.ts';
 
 const MAX_REASONS = 10;
 

@@ -1,0 +1,254 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ProtogateError, toError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import { orAborted, within } from '../../../common/time-limit.ts';
+import type { Member } from '../../cluster/member.ts';
+import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/provider.ts';
+import type { ClusterDialect } from '../../dialects/index.ts';
+import { backoffMs } from '../backoff.ts';
+import { Outage } from '../outage.ts';
+import { checkKinds, clusterNameProblem, hasSecondId } from './labels.ts';
+import { checkDialect, describeEmptyCluster, type Listing, listingOf } from './listing.ts';
+import type { KubernetesSettings } from './options.ts';
+import { OwnPod } from './own-pod.ts';
+import type { Pod } from './pod.ts';
+import { KubernetesFailure, PodApi } from './pod-api.ts';
+import { PodWatch } from './pod-watch.ts';
+import { SystemIds } from './system-ids.ts';
+
+const DEREGISTER_ATTEMPTS = 3;
+
+/**
+ * Announces one member with the labels of its pod, and watches the pods of the cluster (kubernetes.md §8). It needs no grace time, because
+ * the API server has only one state: if it does not respond, the list stays as it is.
+ */
+export class KubernetesProvider implements ClusterProvider {
+  readonly #settings: KubernetesSettings;
+  readonly #dialect: ClusterDialect;
+  readonly #logger: Logger;
+  readonly #systemIds: SystemIds | undefined;
+  /** Aborted when this member must not register any more: it was lost, deregistered or closed. */
+  readonly #ended = new AbortController();
+  readonly #closed = new AbortController();
+  #start: ClientStart | undefined;
+  /** Undefined for a client. */
+  #ownPod: OwnPod | undefined;
+  #watch: PodWatch | undefined;
+  /** The other pods. Undefined until the watch has listed them. */
+  #listing: Listing | undefined;
+  /** The last arguments of `onMembers`, as JSON. */
+  #published: string | undefined;
+  #onPublished = (): void => {};
+  #loggedProblems: ReadonlySet<string> = new Set();
+  #deregistration: Promise<void> | undefined;
+
+  constructor(settings: KubernetesSettings, { dialect, logger, identify }: ProviderContext & { readonly dialect: ClusterDialect }) {
+    this.#settings = settings;
+    this.#dialect = dialect;
+    this.#logger = logger;
+    this.#systemIds = identify && new SystemIds(identify, () => this.#publish());
+  }
+
+  /** Retries while the API server does not respond, until `signal` aborts. Rejects immediately if it refuses a request. */
+  async startMember(start: ProviderStart, signal?: AbortSignal): Promise<void> {
+    const { cluster, self } = start;
+    const stop = this.#begin(start, signal);
+    checkKinds(self.kinds, this.#dialect);
+    const api = await PodApi.open(this.#settings);
+    const ownPod = new OwnPod(api, cluster, self, this.#dialect);
+    this.#ownPod = ownPod;
+    const pod = await this.#retry(start, stop, async () => {
+      await ownPod.prepare(stop);
+      await this.#examineOthers(start, await this.#readOnce(api, cluster, stop), stop);
+      return ownPod.register(stop);
+    });
+    this.#adviseOn(pod, self);
+    await this.#watchPods(api, start, stop);
+  }
+
+  /** Retries and rejects like `startMember`. Needs only the verbs `list` and `watch`. */
+  async startClient(start: ClientStart, signal?: AbortSignal): Promise<void> {
+    const stop = this.#begin(start, signal);
+    const api = await PodApi.open(this.#settings);
+    await this.#retry(start, stop, () => this.#readOnce(api, start.cluster, stop));
+    await this.#watchPods(api, start, stop);
+  }
+
+  get isReliable(): boolean {
+    return this.#watch?.isCurrent === true && this.#listing?.stranded.length === 0;
+  }
+
+  async checkRegistration(): Promise<void> {
+    if (this.#watch !== undefined) await within(this.#watch.refresh(), this.#settings.requestTimeoutMs);
+  }
+
+  /** Never rejects. If the labels stay, the others remove this member when its container ends. */
+  deregister(): Promise<void> {
+    this.#deregistration ??= this.#deregister();
+    return this.#deregistration;
+  }
+
+  async close(): Promise<void> {
+    this.#ended.abort();
+    this.#closed.abort();
+    this.#systemIds?.close();
+    await Promise.all([this.#watch?.close(), this.#deregistration]);
+  }
+
+  /** Returns the signal that ends the start. @throws STOPPED; CONFIG_INVALID */
+  #begin(start: ClientStart, signal: AbortSignal | undefined): AbortSignal {
+    if (this.#start !== undefined) throw new ProtogateError('STOPPED', 'a Kubernetes provider can start only one member, and only once');
+    this.#start = start;
+    const problem = clusterNameProblem(start.cluster);
+    if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', `the cluster name ${problem}`);
+    return signal ? AbortSignal.any([this.#ended.signal, signal]) : this.#ended.signal;
+  }
+
+  async #retry<T>({ onRetry }: ClientStart, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    const outage = new Outage(this.#logger, 'joining through Kubernetes');
+    let reason = new Error('no response yet');
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        const result = await attempt();
+        outage.worked();
+        return result;
+      } catch (error) {
+        if (signal.aborted) break;
+        reason = toError(error);
+        if (reason instanceof ProtogateError && !reason.retryable) throw reason;
+        // The kubelet changes a pod several times while it starts.
+        const isConflict = reason instanceof KubernetesFailure && reason.statusCode === 409;
+        if (!isConflict) outage.failed(reason);
+        onRetry?.(reason.message);
+        await sleep(backoffMs(failures, Math.random), undefined, { signal }).catch(() => {});
+      }
+    }
+    throw abortedStart(reason);
+  }
+
+  /** Finds missing permissions and a wrong dialect before anything is written. */
+  async #readOnce(api: PodApi, cluster: string, signal: AbortSignal): Promise<Listing> {
+    const { pods, version } = await api.list(cluster, signal);
+    await api.tryWatch(cluster, version, signal);
+    signal.throwIfAborted();
+    const listing = this.#read(pods);
+    checkDialect(cluster, listing);
+    return listing;
+  }
+
+  /** Checks that this member does not harm the other members, before they can see it. */
+  async #examineOthers({ examine }: ProviderStart, listing: Listing, signal: AbortSignal): Promise<void> {
+    const { members, incomplete, foreign } = listing;
+    // C# members would not list this member, so it would own identities that they give to a different owner.
+    const blocking = incomplete[0] ?? foreign.find(({ pod }) => pod.annotations === undefined);
+    if (blocking !== undefined && members.length > 0 && this.#dialect.kubernetes.stopsAtIncompletePod)
+      throw new ProtogateError('PROVIDER_FAILED', blocking.text);
+    await this.#systemIds?.asked();
+    // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining.
+    const others = members.filter(({ pod }) => pod.lostNode === undefined).flatMap(({ member }) => this.#withSystemId(member) ?? []);
+    await examine?.(others, signal);
+  }
+
+  #adviseOn({ name, ip, containers }: Pod, { host }: Member): void {
+    for (const container of containers.filter(({ readinessProbe }) => readinessProbe?.usesReadyz)) {
+      const text = `the readiness probe of container ${container.name} uses /readyz, and one failure evicts this member: use /livez`;
+      this.#logger.warn({ pod: name }, text);
+    }
+    if (host !== ip)
+      this.#logger.warn({ pod: name }, `only C# 1.7 and later find this member as ${host}: advertise ${ip} if there are older members`);
+  }
+
+  /** Resolves after the first list was published. */
+  async #watchPods(api: PodApi, start: ClientStart, signal: AbortSignal): Promise<void> {
+    const published = new Promise<void>((resolve) => {
+      this.#onPublished = resolve;
+    });
+    let reason = new Error('the pods were not listed yet');
+    if (signal.aborted) throw abortedStart(reason);
+    this.#watch = new PodWatch({
+      ...{ api, cluster: start.cluster, logger: this.#logger },
+      onPods: (pods, isList) => this.#onPods(start, pods, isList),
+      onError: (error) => {
+        reason = error;
+        if (this.#published === undefined) start.onRetry?.(error.message);
+      },
+    });
+    await orAborted(published, signal).catch(() => {
+      throw abortedStart(reason);
+    });
+    if (this.#listing?.members.length !== 0) return;
+    const hint = await describeEmptyCluster(api, start.cluster, signal).catch(() => undefined);
+    if (hint === undefined || this.#listing.members.length > 0) return;
+    // Not a warning for a member, because it can host all actors alone.
+    this.#logger[this.#ownPod === undefined ? 'warn' : 'info']({}, hint);
+    if (this.#ownPod === undefined) start.onRetry?.(hint);
+  }
+
+  #onPods(start: ClientStart, pods: ReadonlyMap<string, Pod>, isList: boolean): void {
+    if (this.#closed.signal.aborted) return;
+    const loss = this.#ownPod?.observe(pods.get(this.#ownPod.name), isList);
+    this.#listing = this.#read([...pods.values()]);
+    if (loss !== undefined && !this.#ended.signal.aborted) {
+      this.#ended.abort();
+      start.onSelfLost(loss);
+    }
+    this.#publish();
+  }
+
+  /** Reads the other pods, asks new Go members for their ids, and logs each new problem. */
+  #read(pods: readonly Pod[]): Listing {
+    const others = pods.filter(({ name }) => name !== this.#ownPod?.name);
+    const listing = listingOf(others, this.#dialect);
+    this.#systemIds?.update(listing.members.filter(({ pod }) => hasSecondId(pod, this.#dialect)));
+    const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
+    for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) this.#logger.error({ pod: pod.name }, text);
+    this.#loggedProblems = new Set(problems.map(({ text }) => text));
+    return listing;
+  }
+
+  #withSystemId(member: Member): Member | undefined {
+    return this.#systemIds === undefined ? member : this.#systemIds.withSystemId(member);
+  }
+
+  #publish(): void {
+    if (this.#start === undefined || this.#listing === undefined) return;
+    const { self, onMembers } = this.#start;
+    const others = this.#listing.members.map(({ member }) => this.#withSystemId(member));
+    // A first list that lacks members would lead to wrong owners. Later, a new member is only listed some milliseconds later.
+    if (this.#published === undefined && others.includes(undefined)) return;
+    const isRegistered = this.#ownPod !== undefined && !this.#ended.signal.aborted;
+    // This member lists itself only if the others do. Otherwise both would activate the same identities.
+    const obstacle = isRegistered ? this.#ownPod?.obstacle : undefined;
+    const members = others.filter((member): member is Member => member !== undefined && member.id !== self.id);
+    if (isRegistered && obstacle === undefined) members.push(self);
+    members.sort((a, b) => (a.id < b.id ? -1 : 1));
+    const summary = JSON.stringify([members, obstacle]);
+    if (summary === this.#published) return;
+    this.#published = summary;
+    if (obstacle !== undefined) this.#logger.info({}, `registered, but hosts no actors yet: ${obstacle}`);
+    onMembers(members, obstacle);
+    this.#onPublished();
+  }
+
+  async #deregister(): Promise<void> {
+    this.#ended.abort();
+    const { signal } = this.#closed;
+    for (let attempt = 1; this.#ownPod !== undefined; attempt++) {
+      try {
+        return await this.#ownPod.deregister(signal);
+      } catch (error) {
+        // The pod was deleted.
+        if (error instanceof KubernetesFailure && error.statusCode === 404) return;
+        if (signal.aborted || attempt === DEREGISTER_ATTEMPTS) {
+          const text = 'could not remove the labels; the members remove this one when its container ends';
+          return this.#logger.warn({ err: toError(error), pod: this.#ownPod.name }, text);
+        }
+        await sleep(backoffMs(attempt - 1, Math.random), undefined, { signal }).catch(() => {});
+      }
+    }
+  }
+}
+
+function abortedStart(cause: Error): ProtogateError {
+  return new ProtogateError('PROVIDER_FAILED', `Kubernetes: the start was aborted: ${cause.message}`, { cause });
+}
