@@ -1,6 +1,7 @@
 import type { ClusterOptions, ProviderFactory } from '../member/cluster/index.ts';
 import type { ConsulTarget } from '../member/providers/consul/http.ts';
 import { consul } from '../member/providers/consul/index.ts';
+import { kubernetes } from '../member/providers/kubernetes/index.ts';
 import { fixed } from '../member/providers/static/index.ts';
 import { DEFAULT_FRAME_LIMITS } from '../member/wire/index.ts';
 import type { Certificates } from './certificates.ts';
@@ -43,7 +44,8 @@ export function providerOf(
   certificates: Certificates,
   allowOtherDialect: () => Promise<boolean>,
 ): ProviderFactory {
-  if (!('consul' in provider)) return fixed(provider.static);
+  if ('static' in provider) return fixed(provider.static);
+  if ('kubernetes' in provider) return kubernetes(provider.kubernetes);
   return consul({
     ...consulTarget(provider.consul, certificates),
     ...(memberTtl === undefined ? {} : { ttlMs: memberTtl }),

@@ -439,7 +439,7 @@ export class Membership {
   }
 
   #adviseOnTtl(): void {
-    if (!this.dialect.canEvictItself || !this.#hostsActors) return;
+    if (!this.dialect.canEvictItself || !this.#hostsActors || 'kubernetes' in this.#config.provider) return;
     const text = 'this gateway hosts actors for Go members: start these members with a TTL of 15 s (consul.WithTTL), see docs/OPERATING.md';
     this.#logger.info({}, text);
   }

@@ -349,7 +349,7 @@ describe('every error has its key and line', () => {
       base.replace('consul:', 'static: { members: [h:1] }, consul:'),
       'memberships[0].provider',
       6,
-      /either consul or static/,
+      /one of consul, kubernetes and static/,
     ],
     ['name', base.replace('dotnet', 'dot.net'), 'memberships[0].name', 2, /letters, digits/],
     [

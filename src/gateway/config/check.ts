@@ -1,3 +1,4 @@
+import { ONE_MEMBER_PER_POD } from '../../member/providers/kubernetes/own-pod.ts';
 import { findAccessProblems } from '../access-problems.ts';
 import { findFederationProblems, unknownMembership, whyOnlyClient } from '../federation/problems.ts';
 import { findProgramProblems } from '../programs/problems.ts';
@@ -5,6 +6,7 @@ import { findRouteProblems } from '../routes/index.ts';
 import { findStreamProblems } from '../stream-problems.ts';
 import { formatPath } from './path.ts';
 import type { ConfigProblem } from './problem.ts';
+import { isMemberIn } from './role.ts';
 import type { GatewayConfig } from './schema.ts';
 import type { HostPort } from './values.ts';
 
@@ -29,6 +31,7 @@ export function findConflicts(config: GatewayConfig): ConfigProblem[] {
   }));
   return [
     ...findDuplicates(config),
+    ...findSecondPodMembers(config),
     ...findLongTimeouts(config),
     ...findUnusablePublisher(config),
     ...findUnusableHost(config),
@@ -53,6 +56,16 @@ function* findDuplicates({ memberships, http }: GatewayConfig): Iterable<ConfigP
   }
   const membership = http && memberships.find(({ listen }) => isSameAddress(listen, http.listen));
   if (membership) yield { key: 'http.listen', message: `is the address of the membership ${membership.name}` };
+}
+
+function findSecondPodMembers(config: GatewayConfig): ConfigProblem[] {
+  const [first, ...others] = config.memberships.filter(
+    (membership) => 'kubernetes' in membership.provider && isMemberIn(membership, config),
+  );
+  return others.map((other) => ({
+    key: `memberships[${config.memberships.indexOf(other)}].provider`,
+    message: `${ONE_MEMBER_PER_POD}, but this gateway is a member in ${first?.name} and in ${other.name}: set the role of one of them to client, or use one gateway for each (docs/kubernetes.md)`,
+  }));
 }
 
 function findLongTimeouts({ routes, streams, limits }: GatewayConfig): ConfigProblem[] {

@@ -3,6 +3,8 @@ import { toError } from '../../common/errors.ts';
 import { readToken, type Secret } from '../../common/secret.ts';
 import { type Dialect, dialects, isClusterDialect, lookupsOf } from '../../member/dialects/index.ts';
 import { readConsulUrl } from '../../member/providers/consul/http.ts';
+import { clusterNameProblem } from '../../member/providers/kubernetes/labels.ts';
+import { readApiUrl } from '../../member/providers/kubernetes/pod-environment.ts';
 import { readServers } from '../nats/index.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { count, duration, fileOrFolder, flag, hostPort, nodeAddress, path, secret, secretText, size, text } from './values.ts';
@@ -35,6 +37,18 @@ const consulProvider = z.strictObject({
   tls: clientTls.describe('TLS to the Consul agent; requires an https url').exactOptional(),
 });
 
+const kubernetesProvider = z.strictObject({
+  pod: text().describe('Name of this pod, for a member; default: the variable POD_NAME, else the host name').exactOptional(),
+  namespace: text()
+    .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, { error: 'must contain only lowercase letters, digits and -' })
+    .describe('Namespace of the members; only a client can run in a different one; default: the namespace of this pod')
+    .exactOptional(),
+  url: parsableText(readApiUrl).describe('URL of the API server; default: from the variables of the pod').exactOptional(),
+  serviceAccount: fileOrFolder()
+    .describe('Folder with the files token, ca.crt and namespace; default: the folder that Kubernetes mounts')
+    .exactOptional(),
+});
+
 const staticProvider = z.strictObject({
   members: z
     .array(z.union([nodeAddress(), z.strictObject({ address: nodeAddress(), kinds: z.array(text()).prefault([]) })]))
@@ -42,15 +56,20 @@ const staticProvider = z.strictObject({
     .describe('The other members: host:port, or { address, kinds }'),
 });
 
+type Provider =
+  | { consul: z.output<typeof consulProvider> }
+  | { kubernetes: z.output<typeof kubernetesProvider> }
+  | { static: z.output<typeof staticProvider> };
+
 const provider = z
   .strictObject({
     consul: consulProvider.describe('Find members through Consul').exactOptional(),
+    kubernetes: kubernetesProvider.describe('Find members by the labels of their pods').exactOptional(),
     static: staticProvider.describe('Find members in a fixed list').exactOptional(),
   })
-  .transform((choice, context): { consul: z.output<typeof consulProvider> } | { static: z.output<typeof staticProvider> } => {
-    if (choice.consul !== undefined && choice.static === undefined) return { consul: choice.consul };
-    if (choice.static !== undefined && choice.consul === undefined) return { static: choice.static };
-    context.issues.push({ code: 'custom', message: 'must have either consul or static', input: choice });
+  .transform((choice, context): Provider => {
+    if (Object.keys(choice).length === 1) return choice as Provider;
+    context.issues.push({ code: 'custom', message: 'must have one of consul, kubernetes and static', input: choice });
     return z.NEVER;
   });
 
@@ -63,10 +82,10 @@ const membership = z
     dialect: z
       .enum(['csharp', 'go', 'classic'])
       .describe('Protocol of the other members: csharp (1.x), go (2022 and later) or classic (Kotlin)'),
-    cluster: text().describe('Name of the Proto.Actor cluster and of its Consul service'),
+    cluster: text().describe('Name of the Proto.Actor cluster, and of its Consul service or in its Kubernetes label'),
     listen: hostPort().describe('Address to listen on for other members; port 0 = any free port'),
     advertise: hostPort().describe('Address that other members connect to; port 0 = the port of listen; default: listen').exactOptional(),
-    provider: provider.describe('How to find the other members: consul or static'),
+    provider: provider.describe('How to find the other members: consul, kubernetes or static'),
     role: z
       .enum(['member', 'client'])
       .describe(
@@ -134,6 +153,12 @@ const membership = z
     }
     if (value.memberTtl !== undefined && !isClusterDialect(dialect)) {
       report(['memberTtl'], 'is not supported with dialect classic: this gateway is not registered there');
+    }
+    if ('kubernetes' in value.provider) {
+      const nameProblem = clusterNameProblem(value.cluster);
+      if (nameProblem !== undefined) report(['cluster'], nameProblem);
+      if (!isClusterDialect(dialect)) report(['provider'], 'must be consul or static with dialect classic: Kotlin nodes write no labels');
+      if (value.memberTtl !== undefined) report(['memberTtl'], 'is only for Consul: on Kubernetes, the readiness probe removes a member');
     }
     if (value.tls !== undefined && dialect.lacksTls) {
       report(['tls'], 'is not supported with dialect classic: Kotlin nodes have no TLS');

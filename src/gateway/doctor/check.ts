@@ -7,7 +7,7 @@ import type { NatsConnection } from '../nats/index.ts';
 import type { Contact } from './contacts.ts';
 
 /** In the order of the output. */
-export const GROUPS = ['config', 'machine', 'consul', 'members', 'kinds', 'nats', 'http', 'log'] as const;
+export const GROUPS = ['config', 'machine', 'consul', 'kubernetes', 'members', 'kinds', 'nats', 'http', 'log'] as const;
 export type Group = (typeof GROUPS)[number];
 
 /** From harmless to harmful. `skipped`: the check could not run, and `detail` says why. */

@@ -6,7 +6,7 @@ import type { Subject } from './check.ts';
 /** Time limit of a call to Consul, in ms. */
 const REQUEST_TIMEOUT_MS = 2500;
 
-/** Calls the Consul agent of a membership. Returns an empty list if the membership has a static member list. @throws the error of `work` */
+/** Calls the Consul agent of a membership. Returns an empty list if the membership does not use Consul. @throws the error of `work` */
 export async function withAgent<T>(
   { provider }: MembershipConfig,
   { certificates }: Pick<Subject, 'certificates'>,

@@ -12,7 +12,8 @@ import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { remedyFor } from './connection.ts';
 import { withAgent } from './consul-agent.ts';
 import { listed, problemIn } from './finding.ts';
-import { canHostKinds, hostsActors } from './role.ts';
+import { mixedForms } from './members.ts';
+import { hostsActors, noMembers } from './role.ts';
 
 /** How long to watch whether the check of a member fails now and then, in ms: the default TTL of Go members. */
 const WATCH_MS = 3000;
@@ -43,7 +44,6 @@ type Access = Omit<Consul, 'entries' | 'index'>;
 function forEachAgent(run: (access: Access) => Promise<readonly Finding[]>): Check['run'] {
   return async (subject) => {
     const { memberships } = subject.config;
-    if (!memberships.some(({ provider }) => 'consul' in provider)) throw new NotChecked('no membership uses Consul');
     const findings = memberships.map(async (config) => {
       const membership = subject.memberships.find(({ name }) => name === config.name)!;
       try {
@@ -252,19 +252,7 @@ async function checkLanguages({ membership, entries, subject }: Consul): Promise
     const title = `the members of ${clusterName} use the dialect ${other}, not ${dialect.name}`;
     return [{ status: 'error', title, detail, remedy: 'correct memberships[].dialect or memberships[].cluster' }];
   }
-  // Gateways understand both forms. Their ids have another format.
-  const contacts = (await subject.contacts()).filter(({ membership: own, id = '' }) => own === membership && GO_MEMBER_ID.test(id));
-  const withForm = (form: string) => contacts.filter((contact) => contact.form === form).map(({ address }) => address);
-  const [older, newer] = [withForm('P'), withForm('S')];
-  if (older.length === 0 || newer.length === 0) return [];
-  return [
-    {
-      status: 'error',
-      title: `${clusterName} contains Go members from before and after 2025-08, which cannot call each other`,
-      detail: `form P: ${listed(older)}; form S: ${listed(newer)}`,
-      remedy: 'build all members with the same version of protoactor-go, or use two cluster names',
-    },
-  ];
+  return mixedForms(membership, subject);
 }
 
 function checkTtl({ config: { memberTtl }, membership, entries, subject }: Consul): readonly Finding[] {
@@ -287,21 +275,5 @@ async function checkSize(access: Access): Promise<readonly Finding[]> {
     throw new NotChecked(toError(error).message);
   });
   const joined = subject.memberships.map((each) => each.clusterName);
-  const hint = await findOtherClusters(agent, clusterName, joined);
-  const detail = hint && { detail: hint };
-  if (!needsMembers(subject, membership)) return [{ status: 'info', title: `the cluster ${clusterName} has no other members`, ...detail }];
-  const remedy = 'correct memberships[].cluster, or start the members';
-  return [{ status: 'error', title: `the cluster ${clusterName} has no members`, ...detail, remedy }];
-}
-
-/** Whether the configuration names actors of this cluster that only other members can host. */
-function needsMembers(subject: Subject, membership: Membership): boolean {
-  const { name } = membership;
-  const { host, federation, programs, routes, streams } = subject.config;
-  if (!hostsActors(subject, membership)) return true;
-  if (canHostKinds(subject.config, name) || programs.some((program) => program.in === name)) return false;
-  const called = [...routes, ...streams.map(({ route }) => route)];
-  // The module in `host` can have the kinds of routes without a membership.
-  const isCalled = called.some(({ membership: home = host === undefined ? name : undefined }) => home === name);
-  return isCalled || federation.some(({ from }) => from === name);
+  return [noMembers(subject, membership, await findOtherClusters(agent, clusterName, joined))];
 }

@@ -7,10 +7,12 @@ import { addressOf, type Member } from '../../member/cluster/index.ts';
 import { hostAndPortOf, isClientId } from '../../member/cluster/member.ts';
 import { isClusterDialect } from '../../member/dialects/index.ts';
 import { dialectOf, isPassing, membersIn } from '../../member/providers/consul/entries.ts';
+import { listingOf } from '../../member/providers/kubernetes/listing.ts';
 import type { WireForm } from '../../member/wire/index.ts';
 import type { Membership } from '../membership.ts';
 import type { Subject } from './check.ts';
 import { withAgent } from './consul-agent.ts';
+import { podApiOf } from './pod-api.ts';
 
 /** Time limit of a handshake, in ms. */
 const HANDSHAKE_MS = 1500;
@@ -26,7 +28,7 @@ type Listed = Pick<Member, 'host' | 'port'> & { readonly id?: string };
 export interface Contact {
   readonly membership: Membership;
   readonly address: string;
-  /** The id in Consul. Undefined in a static member list. */
+  /** The id in Consul, or in the label of its pod. Undefined in a static member list. */
   readonly listedId: string | undefined;
   /** The id of the node that listens there. Undefined if the handshake failed. */
   readonly id?: string;
@@ -61,12 +63,16 @@ async function listedMembers({ name, dialect, clusterName, cluster }: Membership
   if ('static' in config.provider)
     return config.provider.static.members.map((member) => hostAndPortOf(typeof member === 'string' ? member : member.address));
   if (!isClusterDialect(dialect)) return cluster.members;
-  const read = withAgent(config, subject, async (agent) => {
-    const { entries } = await agent.health(clusterName);
-    return membersIn(entries.filter((entry) => isPassing(entry) && dialectOf(clusterName, entry) === dialect)).members;
-  });
-  // PG201 says why Consul does not return the list.
-  return read.catch(() => []);
+  const read = async () => {
+    const api = await podApiOf(config);
+    if (api !== undefined) return listingOf((await api.list(clusterName)).pods, dialect).members.map(({ member }) => member);
+    return withAgent(config, subject, async (agent) => {
+      const { entries } = await agent.health(clusterName);
+      return membersIn(entries.filter((entry) => isPassing(entry) && dialectOf(clusterName, entry) === dialect)).members;
+    });
+  };
+  // PG201 and PG211 say why the list cannot be read.
+  return read().catch(() => []);
 }
 
 async function contact(membership: Membership, member: Listed, signal: AbortSignal | undefined): Promise<Contact> {

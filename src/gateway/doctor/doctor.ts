@@ -11,6 +11,7 @@ import { consulChecks } from './consul.ts';
 import { type Contact, contactMembers } from './contacts.ts';
 import { httpChecks } from './http.ts';
 import { kindChecks } from './kinds.ts';
+import { kubernetesChecks } from './kubernetes.ts';
 import { logChecks } from './log.ts';
 import { machineChecks } from './machine.ts';
 import { memberChecks } from './members.ts';
@@ -24,6 +25,7 @@ export const CHECKS: readonly Check[] = [
   ...addressChecks,
   ...certificateChecks,
   ...consulChecks,
+  ...kubernetesChecks,
   ...memberChecks,
   ...kindChecks,
   ...natsChecks,
@@ -64,6 +66,8 @@ async function runCheck(check: Check, subject: Shared): Promise<readonly CheckRe
 /** Also tells what could not be checked, because a check that has examined nothing finds nothing. */
 async function runCompletely({ group, title, run }: Check, subject: Subject): Promise<readonly (Finding | Gap)[]> {
   if ((group === 'nats' || group === 'http') && subject.config[group] === undefined) throw new NotChecked(`there is no ${group} section`);
+  const isOfProvider = group === 'consul' || group === 'kubernetes';
+  if (isOfProvider && !subject.config.memberships.some(({ provider }) => group in provider)) return [];
   const found = await run(subject);
   const others = subject.memberships.filter(({ name }) => !found.some(({ membership = name }) => membership === name));
   const gaps = others.length === 0 ? [] : await gapsIn(others, group, subject);

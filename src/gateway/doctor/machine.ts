@@ -81,6 +81,7 @@ export function describeCpuLimit({ cores, paused }: CpuLimit): readonly Finding[
 
 async function examineClock({ config, certificates, signal }: Subject): Promise<readonly Finding[]> {
   const agents = config.memberships.flatMap(({ provider }) => ('consul' in provider ? [provider.consul] : []));
+  if (agents.length === 0) throw new NotChecked('this needs a Consul agent');
   const differences = await Promise.all(
     agents.map(async (agent) => {
       const http = new ConsulHttp(consulTarget(agent, certificates));

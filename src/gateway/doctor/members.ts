@@ -3,6 +3,7 @@ import { addressOf } from '../../member/cluster/index.ts';
 import { lookupOf } from '../../member/cluster/lookup-choice.ts';
 import { hostAndPortOf } from '../../member/cluster/member.ts';
 import { isClusterDialect, type LookupName } from '../../member/dialects/index.ts';
+import { GO_MEMBER_ID } from '../../member/remote/peer-form.ts';
 import type { MembershipConfig } from '../config/index.ts';
 import type { Membership } from '../membership.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
@@ -134,10 +135,7 @@ function differsInTls({ expects }: Contact, { tls }: MembershipConfig): boolean 
 function checkReplies({ membership, config, contacts }: Members): readonly Finding[] {
   const failed = contacts.filter((contact) => contact.failure !== undefined && !differsInTls(contact, config));
   const replied = contacts.filter(({ failure }) => failure === undefined);
-  const start =
-    'static' in config.provider
-      ? 'start the member, or correct its address in memberships[].provider.static.members'
-      : 'wait for a minute if it has ended. If Consul still lists it then, it runs: correct the address that it advertises';
+  const start = remedyForRefusal(config);
   const findings = failed.map(({ address, failure = '' }): Finding => {
     const remedy = remedyFor(failure, { name: 'this member', start, tls: 'memberships[].tls' });
     return { status: 'error', title: failure, remedy, peer: address };
@@ -149,13 +147,23 @@ function checkReplies({ membership, config, contacts }: Members): readonly Findi
   return [...findings, { status: 'ok', title, detail }];
 }
 
+/** What to do if nobody listens at the address of a member. */
+function remedyForRefusal({ provider }: MembershipConfig): string {
+  if ('static' in provider) return 'start the member, or correct its address in memberships[].provider.static.members';
+  if ('kubernetes' in provider) return 'let the member listen on the IP address of its pod, or delete the pod if the member has ended';
+  return 'wait for a minute if it has ended. If Consul still lists it then, it runs: correct the address that it advertises';
+}
+
 /** A blocked Go member runs and is registered, but hosts nothing. Only a restart helps (cluster.md §2.5). */
-async function checkBlocked({ membership: { cluster, dialect }, contacts, signal }: Members): Promise<readonly Finding[]> {
+async function checkBlocked({ membership: { cluster, dialect }, config, contacts, signal }: Members): Promise<readonly Finding[]> {
   if (!isClusterDialect(dialect)) return [];
+  const isOnKubernetes = 'kubernetes' in config.provider;
   const running = contacts.filter(({ id, failure }) => id !== undefined && failure === undefined);
-  const findings = running.map(async ({ id, address }, i): Promise<readonly Finding[]> => {
+  const findings = running.map(async ({ id, listedId, address }, i): Promise<readonly Finding[]> => {
     const others = [...running.slice(i + 1), ...running.slice(0, i)].slice(0, MAX_ASKED).map((other) => other.address);
-    const hasBlocked = (other: string) => cluster.remote.hasBlocked(other, { memberId: id as string, address }, signal).catch(() => false);
+    // Go members on Kubernetes block the id in the label (kubernetes.md §5).
+    const memberId = (isOnKubernetes ? listedId : id) as string;
+    const hasBlocked = (other: string) => cluster.remote.hasBlocked(other, { memberId, address }, signal).catch(() => false);
     const [itself, ...replies] = await Promise.all([address, ...others].map(hasBlocked));
     const blockers = others.filter((_, index) => replies[index]);
     if (!itself && blockers.length === 0) return [];
@@ -163,7 +171,9 @@ async function checkBlocked({ membership: { cluster, dialect }, contacts, signal
       {
         status: 'error',
         title: `${address} is blocked by ${blockers.length > 0 ? listed(blockers) : 'other members'}, so it hosts no actors`,
-        remedy: 'restart this member. If it is a Go member, also set its TTL to 15 s (consul.WithTTL)',
+        remedy: isOnKubernetes
+          ? 'delete the pod of this member: a Go member keeps its blocked id if only its container restarts'
+          : 'restart this member. If it is a Go member, also set its TTL to 15 s (consul.WithTTL)',
         peer: address,
       },
     ];
@@ -189,4 +199,21 @@ async function checkLookups({ membership, config, contacts, signal }: Members): 
   if (theirs === undefined || config.lookup === undefined || config.lookup === theirs) return [];
   const title = `the members use the identity lookup ${theirs}, not ${config.lookup}`;
   return [{ status: 'error', title, detail, remedy: `remove memberships[].lookup, or set it to ${theirs}` }];
+}
+
+/** Finds Go members with different wire forms in one cluster. */
+export async function mixedForms(membership: Membership, subject: Subject): Promise<readonly Finding[]> {
+  // Gateways understand both forms. Their ids have another format.
+  const contacts = (await subject.contacts()).filter(({ membership: own, id = '' }) => own === membership && GO_MEMBER_ID.test(id));
+  const withForm = (form: string) => contacts.filter((contact) => contact.form === form).map(({ address }) => address);
+  const [older, newer] = [withForm('P'), withForm('S')];
+  if (older.length === 0 || newer.length === 0) return [];
+  return [
+    {
+      status: 'error',
+      title: `${membership.clusterName} contains Go members from before and after 2025-08, which cannot call each other`,
+      detail: `form P: ${listed(older)}; form S: ${listed(newer)}`,
+      remedy: 'build all members with the same version of protoactor-go, or use two cluster names',
+    },
+  ];
 }

@@ -1,0 +1,203 @@
+import { ProtogateError, toError } from '../../common/errors.ts';
+import { formatDuration } from '../../common/units.ts';
+import { addressOf } from '../../member/cluster/index.ts';
+import type { ClusterDialect } from '../../member/dialects/index.ts';
+import { clusterIn, hasSecondId, portIn } from '../../member/providers/kubernetes/labels.ts';
+import { checkDialect, describeEmptyCluster, type Listing, listingOf } from '../../member/providers/kubernetes/listing.ts';
+import { checkOwnPod } from '../../member/providers/kubernetes/own-pod.ts';
+import { type Container, describeNotReady, isReady, type Pod } from '../../member/providers/kubernetes/pod.ts';
+import { KubernetesFailure, type PodApi } from '../../member/providers/kubernetes/pod-api.ts';
+import { formatHostPort, type MembershipConfig } from '../config/index.ts';
+import type { Membership } from '../membership.ts';
+import { isLoopback } from './address.ts';
+import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
+import { listed, problemIn } from './finding.ts';
+import { mixedForms } from './members.ts';
+import { podApiOf } from './pod-api.ts';
+import { hostsActors, noMembers } from './role.ts';
+
+interface Access {
+  readonly membership: Membership;
+  readonly config: MembershipConfig;
+  readonly subject: Subject;
+}
+
+interface Pods extends Access {
+  readonly api: PodApi;
+  readonly dialect: ClusterDialect;
+  /** All pods of the cluster. */
+  readonly listing: Listing;
+}
+
+/** Runs a check for each membership that finds its members through Kubernetes. */
+function forEachMembership(run: (access: Access) => Promise<readonly Finding[]>): Check['run'] {
+  return async (subject) => {
+    const configs = subject.config.memberships.filter(({ provider }) => 'kubernetes' in provider);
+    const findings = configs.map(async (config) => {
+      const membership = subject.memberships.find(({ name }) => name === config.name)!;
+      try {
+        return (await run({ membership, config, subject })).map((finding) => ({ membership: config.name, ...finding }));
+      } catch (error) {
+        // PG211 reports why the API server cannot be used.
+        if (!(error instanceof ProtogateError || error instanceof NotChecked)) throw error;
+        return [{ status: 'skipped', detail: error.message, membership: config.name } as const];
+      }
+    });
+    return (await Promise.all(findings)).flat();
+  };
+}
+
+/** Runs a check of the pods, for each cluster on Kubernetes. */
+function forEachCluster(run: (pods: Pods) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
+  return forEachMembership(async (access) => {
+    const { config, membership, subject } = access;
+    const api = (await podApiOf(config))!;
+    // The configuration does not allow Kotlin nodes with this provider.
+    const dialect = membership.dialect as ClusterDialect;
+    const { pods } = await api.list(config.cluster, subject.signal);
+    return run({ api, dialect, listing: listingOf(pods, dialect), ...access });
+  });
+}
+
+const group = 'kubernetes';
+
+/** Checks of the API server and of the pods: PG211 to PG216. */
+export const kubernetesChecks: readonly Check[] = [
+  { code: 'PG211', group, title: 'the API server replies, and allows all requests of this gateway', run: forEachMembership(checkAccess) },
+  { code: 'PG212', group, title: 'the labels of all pods are complete, and have the right dialect', run: forEachCluster(checkLabels) },
+  { code: 'PG213', group, title: 'the pod of this gateway can be a member', run: forEachCluster(checkPodOfGateway) },
+  { code: 'PG214', group, title: 'all pods with labels have running members', run: forEachCluster(checkMembers) },
+  {
+    code: 'PG215',
+    group,
+    title: 'no member has a CPU limit or a readiness probe that evicts it too soon',
+    run: forEachCluster(checkSpecs),
+  },
+  { code: 'PG216', group, title: 'the clusters have members', run: forEachCluster(checkSize) },
+];
+
+async function checkAccess({ membership, config, subject }: Access): Promise<readonly Finding[]> {
+  const { signal } = subject;
+  try {
+    const api = (await podApiOf(config))!;
+    const { version } = await api.list(config.cluster, signal);
+    const ofMember = hostsActors(subject, membership) ? [api.getOwnPod(signal), api.tryPatch(signal)] : [];
+    const results = await Promise.allSettled([api.tryWatch(config.cluster, version, signal), ...ofMember]);
+    const failures = new Map(results.flatMap((result) => (result.status === 'rejected' ? [[result.reason.message, result.reason]] : [])));
+    if (failures.size > 0) return [...failures.values()].map(accessProblem);
+    const { url, namespace } = api.environment;
+    return [{ status: 'ok', title: `the API server at ${url} allows all requests of this gateway in namespace ${namespace}` }];
+  } catch (error) {
+    return [accessProblem(error)];
+  }
+}
+
+function accessProblem(error: unknown): Finding {
+  if (!(error instanceof ProtogateError)) throw error;
+  const status = error instanceof KubernetesFailure ? error.statusCode : undefined;
+  if (status === undefined || !error.message.startsWith('cannot '))
+    return problemIn(error.message, 'correct memberships[].provider.kubernetes');
+  const remedy =
+    status === 0
+      ? 'check that the API server runs, that ca.crt is its CA, and that no NetworkPolicy blocks connections from this pod to it'
+      : 'see the log of the API server, and its admission rules';
+  return { status: 'error', title: error.message, remedy };
+}
+
+async function checkLabels({ config, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
+  try {
+    checkDialect(config.cluster, listing);
+  } catch (error) {
+    return [problemIn(toError(error).message, '')];
+  }
+  const problems = [...listing.incomplete, ...listing.foreign].map(({ text }) => problemIn(text, ''));
+  return [...problems, ...(await mixedForms(membership, subject))];
+}
+
+async function checkPodOfGateway({ api, config, dialect, membership, subject }: Pods): Promise<readonly Finding[]> {
+  if (!hostsActors(subject, membership)) return [{ status: 'ok', title: 'this gateway is a client, so it writes no labels' }];
+  const pod = await api.getOwnPod(subject.signal);
+  const { listen, advertise = listen } = config;
+  // With port 0, the labels of this cluster can belong to the running gateway.
+  const port = advertise.port || listen.port || (clusterIn(pod) === config.cluster && portIn(pod)) || 0;
+  const refusal = await checkOwnPod(pod, { host: advertise.host, port }, dialect).catch(toError);
+  return [
+    ...(refusal === undefined ? [] : [problemIn(refusal.message, '')]),
+    ...pod.containers.flatMap((container) => checkProbe(container, subject)),
+    ...(subject.isRunning && !isReady(pod) ? [notReadyFinding(pod, 'error', 'this gateway hosts no actors')] : []),
+  ];
+}
+
+function checkProbe({ name, readinessProbe: probe }: Container, { config: { http, limits } }: Subject): readonly Finding[] {
+  if (probe === undefined) return [];
+  const isOfGateway = probe.port === undefined ? probe.usesReadyz : probe.port === http?.listen.port;
+  if (!isOfGateway) return [];
+  const subject = `the readiness probe of container ${name}`;
+  if (http !== undefined && probe.port !== undefined && isLoopback(http.listen.host)) {
+    const title = `${subject} cannot reach ${formatHostPort(http.listen)}, so no member ever lists this gateway`;
+    return [{ status: 'error', title, remedy: `set http.listen to 0.0.0.0:${http.listen.port}` }];
+  }
+  if (probe.usesReadyz) {
+    const title = `${subject} uses /readyz, so the members evict this gateway whenever it cannot call actors for a moment`;
+    return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz for the startup probe' }];
+  }
+  if (probe.toleratedMs >= limits.drainTimeout) return [];
+  return [
+    {
+      status: 'warning',
+      title: `${subject} can fail after ${formatDuration(probe.toleratedMs)}, so the members can evict this gateway while it drains`,
+      detail: `the gateway closes its HTTP port when it begins to drain, and limits.drainTimeout is ${formatDuration(limits.drainTimeout)}`,
+      remedy: 'increase periodSeconds or failureThreshold of the probe',
+    },
+  ];
+}
+
+async function checkMembers({ api, dialect, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
+  const contacts = (await subject.contacts()).filter((contact) => contact.membership === membership);
+  const running = new Map(contacts.map(({ address, id }) => [address, id]));
+  const replaced = listing.members.flatMap(({ pod, member }): readonly Finding[] => {
+    const peer = addressOf(member);
+    const id = running.get(peer);
+    if (id === undefined || id === member.id || hasSecondId(pod, dialect)) return [];
+    const title = `pod ${pod.name} has the labels of a former process, so members send messages to the wrong one`;
+    return [{ status: 'error', title, detail: `listed: ${member.id}, running: ${id}`, remedy: `delete the pod ${pod.name}`, peer }];
+  });
+  const notReady = listing.notReady.filter(({ name }) => name !== api.environment.pod);
+  return [
+    ...listing.stranded.map(({ text }) => problemIn(text, '')),
+    ...replaced,
+    ...notReady.map((pod) => notReadyFinding(pod, 'warning', 'it is not a member')),
+  ];
+}
+
+function notReadyFinding(pod: Pod, status: Finding['status'], effect: string): Finding {
+  return {
+    status,
+    title: `${describeNotReady(pod)}, so ${effect}`,
+    detail: 'members list only pods whose containers are all ready',
+    remedy: `wait if the pod has just started. Otherwise find out why its probe fails: kubectl describe pod ${pod.name}`,
+  };
+}
+
+function checkSpecs({ listing }: Pods): readonly Finding[] {
+  const podsWith = (isFaulty: (container: Container) => boolean) =>
+    listing.members.filter(({ pod }) => pod.containers.some(isFaulty)).map(({ pod }) => pod.name);
+  const findings = [
+    {
+      pods: podsWith(({ cpuLimit }) => cpuLimit !== undefined),
+      title: 'pods of members have a CPU limit, so they can stall and be evicted',
+      remedy: 'remove resources.limits.cpu from the container of the member, and keep resources.requests.cpu',
+    },
+    {
+      pods: podsWith(({ readinessProbe }) => readinessProbe?.toleratedMs === 0),
+      title: 'one failed readiness probe evicts a member permanently',
+      remedy: 'set failureThreshold of all readiness probes in the pod to 3 or more',
+    },
+  ];
+  return findings.flatMap(({ pods, ...finding }) => (pods.length > 0 ? { status: 'warning', detail: listed(pods), ...finding } : []));
+}
+
+async function checkSize({ api, config, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
+  if (listing.members.some(({ member }) => member.id !== membership.cluster.memberId)) return [];
+  return [noMembers(subject, membership, await describeEmptyCluster(api, config.cluster, subject.signal))];
+}
