@@ -11,9 +11,10 @@ spec:
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   template:
     metadata:
+      # Do not add labels that begin with cluster.proto.actor/. The gateway writes them itself.
       labels: { app.kubernetes.io/name: protogate }
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: protogate
       # The pause of preStop, limits.drainTimeout, 5 s to leave the clusters, and a reserve
       terminationGracePeriodSeconds: 30
       securityContext:
@@ -27,7 +28,9 @@ spec:
           env:
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            - name: HOST_IP
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: HOST_IP # Only for a Consul agent on the node
               valueFrom: { fieldRef: { fieldPath: status.hostIP } }
           envFrom:
             # Secrets for ${…} in gateway.yaml, for example CONSUL_TOKEN
@@ -36,13 +39,21 @@ spec:
             - { name: http, containerPort: 8080 }
             - { name: csharp, containerPort: 8090 }
             - { name: go, containerPort: 8091 }
+          # The pod becomes ready, and a rolling update continues, when the gateway can call actors.
+          startupProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 600
           livenessProbe:
             httpGet: { path: /livez, port: http }
             timeoutSeconds: 5
+          # Not /readyz: the members evict a gateway whose pod is not ready. The probe must also tolerate the drain, which closes the port.
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /livez, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
+            failureThreshold: 4
           lifecycle:
             preStop:
               # Until the service no longer sends requests to this pod

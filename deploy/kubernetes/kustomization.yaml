@@ -1,5 +1,9 @@
-# kubectl apply -k deploy/kubernetes
+# kubectl apply -k deploy/kubernetes --namespace <namespace of the members>
 resources:
+  - serviceaccount.yaml
+  - role-client.yaml
+  - role-member.yaml
+  - rolebinding.yaml
   - configmap.yaml
   - deployment.yaml
   - service.yaml

@@ -1,38 +1,34 @@
-import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { request } from 'node:https';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { eventually, freePort, ManagedProcess } from '../../../src/kit/testkit/index.ts';
-import { CACHE, find, install } from './programs.ts';
-
-const PEERS = resolve(PACKAGE_FOLDER, process.env['PROTOGATE_PEERS'] ?? '../shared/peers');
+import { join } from 'node:path';
+import { eventually, freePort, ManagedProcess } from '../../src/kit/testkit/index.ts';
+import { extract, find, install } from '../programs.ts';
+import { type ApiServer, send } from './api-server.ts';
 
 /** Installs missing programs in the cache, if this machine has their packages. Returns which program is missing, and how to get it. */
 export async function missingProgram(): Promise<string | undefined> {
-  mkdirSync(CACHE, { recursive: true });
-  const archive = existsSync(PEERS) ? readdirSync(PEERS).find((file) => /^kube-apiserver-.*-linux-x64\.tar\.xz$/.test(file)) : undefined;
-  if (find('kube-apiserver') === undefined && archive !== undefined) execFileSync('tar', ['-xJf', join(PEERS, archive), '-C', CACHE]);
-  if (find('kube-apiserver') === undefined) return 'kube-apiserver is missing: put it on the PATH, or set PROTOGATE_KUBE_APISERVER';
-  return install('etcd');
+  return extract('kube-apiserver') ?? install('etcd');
 }
 
-/** A real Kubernetes API server with an empty cluster. Nothing runs its pods. */
-export class KubeApiServer {
-  readonly #port: number;
-  readonly #processes: readonly ManagedProcess[];
+/** A real `kube-apiserver` with an empty cluster. */
+export class RealApiServer implements ApiServer {
+  readonly url: string;
+  readonly #server: ManagedProcess;
+  readonly #etcd: ManagedProcess;
   readonly #folder: string;
 
-  private constructor(port: number, processes: readonly ManagedProcess[], folder: string) {
-    this.#port = port;
-    this.#processes = processes;
+  private constructor(port: number, server: ManagedProcess, etcd: ManagedProcess, folder: string) {
+    this.url = `https://127.0.0.1:${port}`;
+    this.#server = server;
+    this.#etcd = etcd;
     this.#folder = folder;
   }
 
-  static async start(): Promise<KubeApiServer> {
+  /** @throws Error if a program is missing */
+  static async start(): Promise<RealApiServer> {
+    const missing = await missingProgram();
+    if (missing !== undefined) throw new Error(missing);
     const folder = mkdtempSync(join(tmpdir(), 'protogate-kubernetes-'));
     const [port, etcdPort, peerPort] = [await freePort(), await freePort(), await freePort()];
     const [client, peer] = [`http://127.0.0.1:${etcdPort}`, `http://127.0.0.1:${peerPort}`];
@@ -51,6 +47,8 @@ export class KubeApiServer {
         'listen-peer-urls': peer,
         'initial-advertise-peer-urls': peer,
         'initial-cluster': `default=${peer}`,
+        // Without it, the watches of C# and Go members fail after 3 s with etcd 3.4.
+        'experimental-watch-progress-notify-interval': '400ms',
       }),
     );
     const server = await ManagedProcess.start(
@@ -70,10 +68,10 @@ export class KubeApiServer {
         'token-auth-file': tokens,
       }),
     );
-    const api = new KubeApiServer(port, [server, etcd], folder);
+    const api = new RealApiServer(port, server, etcd, folder);
     const isReady = async () => {
       if (!server.running) throw new Error(server.log.slice(-5).join('\n'));
-      return (await api.send('GET', '/api/v1/namespaces/default')).status === 200;
+      return send(api, 'GET', '/api/v1/namespaces/default');
     };
     try {
       await eventually(isReady, { timeoutMs: 120_000 });
@@ -84,19 +82,20 @@ export class KubeApiServer {
     }
   }
 
-  async send(method: 'GET' | 'POST', path: string, body?: object): Promise<{ readonly status: number; readonly body: string }> {
-    const headers = { authorization: 'Bearer admin', 'content-type': 'application/json' };
-    return new Promise((resolve, reject) => {
-      const options = { host: '127.0.0.1', port: this.#port, method, path, headers, rejectUnauthorized: false };
-      const sent = request(options, (response) => {
-        text(response).then((body) => resolve({ status: response.statusCode!, body }), reject);
-      });
-      sent.once('error', reject).end(body && JSON.stringify(body));
-    });
+  get ca(): string {
+    return readFileSync(join(this.#folder, 'certs/apiserver.crt'), 'utf8');
+  }
+
+  freeze(): void {
+    this.#server.signal('SIGSTOP');
+  }
+
+  resume(): void {
+    this.#server.signal('SIGCONT');
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#processes.map((process) => process.kill()));
+    await Promise.all([this.#server.kill(), this.#etcd.kill()]);
     rmSync(this.#folder, { recursive: true, force: true });
   }
 }

@@ -6,10 +6,15 @@ import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { parse } from 'yaml';
+import { silentLogger } from '../../../src/common/logger.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { Cluster, kubernetes } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
-import { KubeApiServer, missingProgram } from './kube-apiserver.ts';
-import { find, install } from './programs.ts';
+import { diagnose } from '../../gateway/doctor/diagnose.ts';
+import { TestNamespace } from '../../kubernetes/namespace.ts';
+import { missingProgram, RealApiServer } from '../../kubernetes/real-api-server.ts';
+import { find, install } from '../../programs.ts';
 
 interface Manifest {
   readonly apiVersion: string;
@@ -108,17 +113,51 @@ describe('deploy/kubernetes', () => {
     );
   });
 
-  it('is accepted by a real API server', async (t) => {
+  it('is accepted by a real API server, and its roles and probes suit a client and a member', async (t) => {
     const missing = await missingProgram();
     if (missing !== undefined) return t.skip(missing);
-    const server = await KubeApiServer.start();
-    t.after(() => server.stop());
-    for (const file of manifests) {
-      const { apiVersion, kind } = manifest(file);
-      const plural = `${kind.toLowerCase().replace(/y$/, 'ie')}s`;
-      const path = `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}/namespaces/default/${plural}?dryRun=All&fieldValidation=Strict`;
-      const { status, body } = await server.send('POST', path, manifest(file));
-      assert.equal(status, 201, `${file}: ${body}`);
+    const server = await RealApiServer.start();
+    const namespace = await TestNamespace.create(server);
+    const clusters: Cluster[] = [];
+    t.after(async () => {
+      await Promise.all(clusters.map((cluster) => cluster.leave()));
+      namespace.close();
+      await server.stop();
+    });
+    const apply = (body: Manifest) =>
+      namespace.post(`${body.kind.toLowerCase().replace(/y$/, 'ie')}s?fieldValidation=Strict`, body, body.apiVersion);
+    for (const file of manifests) await apply(manifest(file));
+    await apply(parse(read('kubernetes/serviceaccount.yaml').replace('protogate', 'caller')));
+    await apply(
+      parse(
+        read('kubernetes/rolebinding.yaml')
+          .replaceAll('protogate-member', 'protogate-client')
+          .replace(/protogate(?!-)/g, 'caller'),
+      ),
+    );
+
+    const [container] = parse(read('kubernetes/deployment.yaml')).spec.template.spec.containers;
+    const pod = await namespace.pod({ container: { ...container, name: 'main', volumeMounts: [] } });
+    const optionsOf = async (account: string) => ({ ...namespace.optionsOf(pod), serviceAccount: await namespace.folderOf(account) });
+    const membership = { name: 'go', dialect: 'go', cluster: 'shop', listen: '127.0.0.1:0', role: 'member' };
+    const provider = { kubernetes: await optionsOf('protogate') };
+    const config = { memberships: [{ ...membership, provider }], http: { listen: '0.0.0.0:8080' } };
+    await eventually(async () => assert.deepEqual(await diagnose(config, 'PG211', 'PG213'), []));
+    for (const [role, account] of [
+      ['member', 'protogate'],
+      ['client', 'caller'],
+    ] as const) {
+      const cluster = new Cluster({
+        dialect: 'go',
+        cluster: 'shop',
+        role,
+        provider: kubernetes(await optionsOf(account)),
+        logger: silentLogger,
+      });
+      clusters.unshift(cluster);
+      await cluster.join();
+      assert.equal(cluster.members.length, 1);
     }
+    assert.deepEqual(await diagnose(config, 'PG215'), []);
   });
 });

@@ -1,0 +1,30 @@
+import { request } from 'node:https';
+import { text } from 'node:stream/consumers';
+
+/** A Kubernetes API server. Nothing runs its pods: the tests create them and write their status. The token `admin` may do everything. */
+export interface ApiServer {
+  readonly url: string;
+  /** The certificate of its CA, in PEM format. */
+  readonly ca: string;
+  /** It accepts connections, but sends nothing until `resume`. */
+  freeze(): void;
+  resume(): void;
+  stop(): Promise<void>;
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: an object of the Kubernetes API
+export type Json = any;
+
+/** Sends a request with the token `admin`. A PATCH is a merge patch. @throws Error if the server refuses it */
+export function send({ url, ca }: ApiServer, method: 'GET' | 'POST' | 'PATCH' | 'DELETE', path: string, body?: object): Promise<Json> {
+  const headers = { authorization: 'Bearer admin', 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };
+  return new Promise<{ status: number; body: string }>((resolve, reject) => {
+    const sent = request(url + path, { method, headers, ca, agent: false }, (response) => {
+      text(response).then((body) => resolve({ status: response.statusCode!, body }), reject);
+    });
+    sent.once('error', reject).end(body && JSON.stringify(body));
+  }).then(({ status, body }) => {
+    if (status >= 300) throw new Error(`${method} ${path}: ${status} ${body}`);
+    return JSON.parse(body);
+  });
+}
