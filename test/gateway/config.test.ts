@@ -38,6 +38,24 @@ async function problems(text: string, env: Env = {}, settings: readonly string[]
   return [];
 }
 
+/** Replaces the provider by Kubernetes. */
+const inPod = (text: string, options = '') => text.replace(/provider: .*/, `provider: { kubernetes: { ${options} } }`);
+
+it('a gateway on Kubernetes can be a client of many clusters, but a member of only one', async () => {
+  const entry = (name: string, rest = '') =>
+    `{ name: ${name}, dialect: go, cluster: ${name}, listen: "127.0.0.1:0", provider: { kubernetes: {} }, ${rest} }`;
+  const config = (to: string, rest?: string) =>
+    `memberships: [${entry('a', rest)}, ${entry('b')}, ${entry('c')}]\nfederation: [{ kind: Order, from: a, to: [${to}] }]\n`;
+  assert.deepEqual(await problems(config('b')), []);
+  await rejects(
+    config('b, c'),
+    'memberships[2].provider',
+    1,
+    /^a pod can announce only one member, but this gateway is a member in b and in c/,
+  );
+  await rejects(config('b', 'role: member'), 'memberships[1].provider', 1, /in a and in b/);
+});
+
 /** Asserts that the configuration has exactly one problem. */
 async function rejects(text: string, key: string, line: number, message: RegExp, env: Env = {}): Promise<void> {
   const found = await problems(text, env);
@@ -351,6 +369,16 @@ describe('every error has its key and line', () => {
       6,
       /one of consul, kubernetes and static/,
     ],
+    [
+      'Kubernetes label',
+      inPod(base).replace(/cluster: \w+/, 'cluster: my/shop'),
+      'memberships[0].cluster',
+      4,
+      /cannot be a Kubernetes label/,
+    ],
+    ['Kubernetes and Kotlin', inPod(base).replace('csharp', 'classic'), 'memberships[0].provider', 6, /Kotlin nodes write no labels/],
+    ['Kubernetes and TTL', inPod(membership('memberTtl: 20s')), 'memberships[0].memberTtl', 7, /is only for Consul/],
+    ['Kubernetes without TLS', inPod(base, 'url: "http://h"'), 'memberships[0].provider.kubernetes.url', 6, /begins with https:/],
     ['name', base.replace('dotnet', 'dot.net'), 'memberships[0].name', 2, /letters, digits/],
     [
       'lookup',

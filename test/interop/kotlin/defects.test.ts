@@ -6,7 +6,7 @@ import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage, MessageEnvelope, PID, Props, Terminated, Watch } from '../../../src/member/actor/index.ts';
 import { MessageRefused } from '../../../src/member/remote/events.ts';
-import { LinesLogger } from '../../member/providers/consul-nodes.ts';
+import { LinesLogger } from '../../member/providers/lines-logger.ts';
 import { add, decode, encode, joinClassic, locate, OpenTransport, startKotlinNode, TYPES } from './classic-cluster.ts';
 import { HELLO_PROTO, KotlinCodec } from './kotlin-codec.ts';
 

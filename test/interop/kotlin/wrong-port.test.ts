@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PID } from '../../../src/member/actor/index.ts';
-import { LinesLogger } from '../../member/providers/consul-nodes.ts';
+import { LinesLogger } from '../../member/providers/lines-logger.ts';
 import { startNode } from '../../member/remote/nodes.ts';
 import { encode, joinClassic } from './classic-cluster.ts';
 

@@ -4,7 +4,7 @@ import { ConsulServer, eventually, Peer, skipWithout } from '../../../src/kit/te
 import { Cluster, type ClusterOptions } from '../../../src/member/cluster/index.ts';
 import type { LookupName } from '../../../src/member/dialects/index.ts';
 import { consul } from '../../../src/member/providers/consul/index.ts';
-import { LinesLogger } from '../providers/consul-nodes.ts';
+import { LinesLogger } from '../providers/lines-logger.ts';
 
 // Regression: after a member with another identity lookup had joined, C# members activated nothing until it left.
 describe('a new member', { concurrency: 3 }, () => {

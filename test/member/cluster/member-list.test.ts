@@ -96,3 +96,40 @@ it('a Kotlin node can leave and return under its id, with other kinds', () => {
   assert.equal(list.ownerOf('x', 'Counter'), '10.0.0.1:1');
   assert.equal(list.ownerOf('x', 'Hello'), undefined);
 });
+
+describe('members with two ids', () => {
+  const listedAs = (listedId: string, id: string): Member => ({ listedId, ...member(id, 1, 'Hello') });
+  const idsIn = ({ members }: MemberList) => members.map(({ id }) => id);
+
+  it('are hashed and blocked by their listed id', () => {
+    const { list } = listOf(go);
+    list.update([listedAs('label', 'first')]);
+    assert.equal(list.topology.hash, go.topology.hash(['label']));
+    list.update([]);
+    list.update([listedAs('label', 'restarted')]);
+    assert.deepEqual(idsIn(list), []);
+    // The handshake with a former pod had reached the new pod with the same address.
+    list.update([listedAs('new-label', 'first')]);
+    assert.deepEqual(idsIn(list), ['first']);
+  });
+
+  it('stay when their other id becomes known', () => {
+    const { list } = listOf(go);
+    list.update([member('label', 1)]);
+    for (let i = 0; i < 2; i++) {
+      list.update([listedAs('label', 'system')]);
+      assert.deepEqual(idsIn(list), ['system']);
+    }
+  });
+
+  it('leave if their block list has one of their own ids', () => {
+    for (const id of ['label', 'system']) {
+      const { list } = listOf(go);
+      list.update([listedAs('label', 'system'), member('other', 2)]);
+      list.readBlockList('system', ['other']);
+      assert.deepEqual(idsIn(list), ['other', 'system']);
+      list.readBlockList('system', [id]);
+      assert.deepEqual(idsIn(list), ['other']);
+    }
+  });
+});

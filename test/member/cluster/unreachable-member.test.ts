@@ -7,7 +7,7 @@ import { Cluster, type ClusterOptions, type Member, type ProviderFactory } from 
 import type { LookupName } from '../../../src/member/dialects/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import type { Transport } from '../../../src/member/remote/index.ts';
-import { LinesLogger } from '../providers/consul-nodes.ts';
+import { LinesLogger } from '../providers/lines-logger.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
 

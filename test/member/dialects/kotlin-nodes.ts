@@ -17,7 +17,7 @@ import { addressOf, type Member } from '../../../src/member/cluster/member.ts';
 import { MemberList } from '../../../src/member/cluster/member-list.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 import { ActorPidRequest, ActorPidResponse } from '../../../src/member/remote/spawn-messages.ts';
-import { LinesLogger } from '../providers/consul-nodes.ts';
+import { LinesLogger } from '../providers/lines-logger.ts';
 
 const { topology, ownership } = dialects.classic;
 

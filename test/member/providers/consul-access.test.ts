@@ -16,8 +16,9 @@ import { Cluster } from '../../../src/member/cluster/index.ts';
 import { ConsulHttp } from '../../../src/member/providers/consul/http.ts';
 import { consul as consulAt } from '../../../src/member/providers/consul/index.ts';
 import { makeCertificate, noOpenssl, pemOf } from '../../certificate.ts';
-import { consulNode, joinedNodes, LinesLogger } from './consul-nodes.ts';
+import { consulNode, joinedNodes } from './consul-nodes.ts';
 import { ConsulProxy } from './consul-proxy.ts';
+import { LinesLogger } from './lines-logger.ts';
 
 const managementToken = '6f1c9b46-0000-4000-8000-000000000002';
 let consul: ConsulServer;

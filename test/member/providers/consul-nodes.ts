@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test';
-import { type LogFields, type Logger, silentLogger } from '../../../src/common/logger.ts';
+import { type Logger, silentLogger } from '../../../src/common/logger.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { csharp } from '../../../src/member/dialects/csharp/index.ts';
 import type { Dialect } from '../../../src/member/dialects/dialect.ts';
@@ -39,21 +39,4 @@ export async function joinedNodes(t: TestContext, url: string, count: number, op
   for (const node of nodes) await node.join();
   await eventually(() => nodes.every((node) => node.ids.length === count));
   return nodes;
-}
-
-/** Stores log lines in the form `warn: text`. */
-export class LinesLogger implements Logger {
-  readonly lines: string[] = [];
-  readonly debug = (_fields: LogFields, message: string) => void this.lines.push(`debug: ${message}`);
-  readonly info = (_fields: LogFields, message: string) => void this.lines.push(`info: ${message}`);
-  readonly warn = (_fields: LogFields, message: string) => void this.lines.push(`warn: ${message}`);
-  readonly error = (_fields: LogFields, message: string) => void this.lines.push(`error: ${message}`);
-
-  child(): Logger {
-    return this;
-  }
-
-  count(pattern: RegExp): number {
-    return this.lines.filter((line) => pattern.test(line)).length;
-  }
 }

@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { freePort } from '../../../src/kit/testkit/free-port.ts';
-import { consulNode, fastSettings, joinedNodes, LinesLogger } from './consul-nodes.ts';
+import { consulNode, fastSettings, joinedNodes } from './consul-nodes.ts';
 import { ConsulProxy, type Fault } from './consul-proxy.ts';
+import { LinesLogger } from './lines-logger.ts';
 import { idsOf, type TestNode } from './node.ts';
 
 type Pair = [TestNode, TestNode];

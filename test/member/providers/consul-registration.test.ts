@@ -9,8 +9,9 @@ import { csharp } from '../../../src/member/dialects/csharp/index.ts';
 import type { ClusterDialect } from '../../../src/member/dialects/dialect.ts';
 import { go } from '../../../src/member/dialects/go/index.ts';
 import { consul as provide } from '../../../src/member/providers/consul/index.ts';
-import { consulNode, fastSettings, joinedNodes, LinesLogger } from './consul-nodes.ts';
+import { consulNode, fastSettings, joinedNodes } from './consul-nodes.ts';
 import { ConsulProxy } from './consul-proxy.ts';
+import { LinesLogger } from './lines-logger.ts';
 
 let consul: ConsulServer;
 let clusters = 0;

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { addressOf, type Member } from '../../../src/member/cluster/member.ts';
-import type { ClusterProvider } from '../../../src/member/cluster/provider.ts';
+import type { ClusterProvider, ProviderStart } from '../../../src/member/cluster/provider.ts';
 
 /** Answers connections at a member's address with its id, like the handshake of a node. */
 class HandshakeServer {
@@ -40,6 +40,12 @@ export class TestNode {
   readonly lists: (readonly Member[])[] = [];
   /** All reasons passed to `onSelfLost`. */
   readonly lost: string[] = [];
+  /** All reasons passed to `onRetry`. */
+  readonly retries: string[] = [];
+  /** The obstacle that came with the last list. */
+  obstacle: string | undefined;
+  /** What the platform does when the process has ended. */
+  onCrash = async (): Promise<void> => {};
   readonly #cluster: string;
   readonly #handshakeServer: HandshakeServer;
   #joined = false;
@@ -80,17 +86,26 @@ export class TestNode {
   }
 
   /** @param examine see `ProviderStart` */
-  async join(signal?: AbortSignal, examine = async () => {}): Promise<void> {
-    const { self } = this;
+  async join(signal?: AbortSignal, examine: ProviderStart['examine'] = async () => {}): Promise<void> {
     this.#joined = true;
-    const start = {
-      examine,
+    await this.provider.startMember({ examine, ...this.#start }, signal);
+  }
+
+  async joinAsClient(signal?: AbortSignal): Promise<void> {
+    await this.provider.startClient?.(this.#start, signal);
+  }
+
+  get #start(): ProviderStart {
+    return {
       cluster: this.#cluster,
-      self,
-      onMembers: (members: readonly Member[]) => void this.lists.push(members),
-      onSelfLost: (reason: string) => void this.lost.push(reason),
+      self: this.self,
+      onMembers: (members, obstacle) => {
+        this.lists.push(members);
+        this.obstacle = obstacle;
+      },
+      onSelfLost: (reason) => void this.lost.push(reason),
+      onRetry: (reason) => void this.retries.push(reason),
     };
-    await this.provider.startMember(start, signal);
   }
 
   async leave(): Promise<void> {
@@ -102,6 +117,7 @@ export class TestNode {
   async crash(): Promise<void> {
     await this.#handshakeServer.stop();
     await this.provider.close();
+    await this.onCrash();
   }
 }
 

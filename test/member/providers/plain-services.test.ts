@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
-import { consulNode, LinesLogger } from './consul-nodes.ts';
+import { consulNode } from './consul-nodes.ts';
+import { LinesLogger } from './lines-logger.ts';
 
 const GRACE_MS = 1500;
 

@@ -155,7 +155,7 @@ export class PodApi {
     }
     if (statusCode === 401) return `the API server at ${url} does not accept the service account token: check that this pod still exists`;
     if (statusCode === 404 && (verb === 'get' || verb === 'patch'))
-      return `there is no pod ${pod} in namespace ${namespace}: set the variable POD_NAME from metadata.name. A member must run in the namespace of its cluster`;
+      return `pod ${pod} does not exist in namespace ${namespace}: set the variable POD_NAME from metadata.name. A member must run in the namespace of its cluster`;
     return `cannot ${verb} pods at ${url}: ${statusCode === 0 ? message : `status ${statusCode}, ${message}`}`;
   }
 }

@@ -1,0 +1,286 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import type { Member } from '../../../src/member/cluster/member.ts';
+import { csharp, go } from '../../../src/member/dialects/index.ts';
+import type { ApiServer } from '../../kubernetes/api-server.ts';
+import { MEMBER_VERBS, prefixed, type TestPod } from '../../kubernetes/namespace.ts';
+import { startApiServer } from '../../kubernetes/start-api-server.ts';
+import { type PodNode, type PodNodeOptions, PodNodes } from './kubernetes-nodes.ts';
+
+let server: ApiServer;
+before(async () => {
+  server = await startApiServer();
+});
+after(() => server.stop());
+
+const setUp = (t: TestContext) => PodNodes.create(t, server);
+const untilIds = (node: PodNode, ...ids: string[]) => eventually(() => assert.deepEqual(node.ids, ids.sort()));
+const UNTOUCHED = { labels: { app: 'test' }, annotations: undefined };
+
+describe('the labels of a member', { concurrency: true }, () => {
+  for (const [dialect, kindLabels] of [
+    [csharp, {}],
+    [go, { 'kind-Hello': 'true' }],
+  ] as const)
+    it(`are those of ${dialect.name}, and are removed when it leaves`, async (t) => {
+      const kinds = ['Hello', '$offer.Hello@orders'];
+      const nodes = await setUp(t);
+      const node = await nodes.member({ dialect, kinds });
+      assert.deepEqual(await node.pod.metadata(), {
+        labels: { app: 'test', ...prefixed({ cluster: 'shop', port: `${node.port}`, 'member-id': node.self.id, ...kindLabels }) },
+        annotations: prefixed({ kinds: 'Hello;$offer.Hello@orders' }),
+      });
+      assert.deepEqual((await nodes.client({ dialect })).lists, [[node.self]]);
+      await node.leave();
+      assert.deepEqual(await node.pod.metadata(), UNTOUCHED);
+    });
+
+  it('replace those of a former process, in a separate step before the members are examined', async (t) => {
+    const nodes = await setUp(t);
+    const pod = await nodes.goPod('former', { labels: { port: '1', host: 'old' } });
+    const node = await nodes.node({ dialect: go, pod });
+    await node.join(undefined, async () => assert.deepEqual(await pod.metadata(), UNTOUCHED));
+    assert.deepEqual(Object.keys((await pod.metadata()).labels).length, 5);
+  });
+
+  it('never replace those of a process that runs in the same pod', async (t) => {
+    const nodes = await setUp(t);
+    const pod = await nodes.namespace.pod();
+    const both = [await nodes.node({ pod }), await nodes.node({ pod, cluster: 'other' })];
+    const results = await Promise.allSettled(both.map((node) => node.join()));
+    const [refused] = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
+    assert.match(refused.message, /pod pod-\d+ already announces a member of \w+ on port \d+, and a pod can announce only one member/);
+    const [winner, loser] = (results[0]!.status === 'fulfilled' ? both : both.reverse()) as [PodNode, PodNode];
+    await loser.leave();
+    assert.ok(Object.values((await pod.metadata()).labels).includes(winner.self.id));
+    assert.deepEqual(winner.lost, []);
+  });
+
+  it('are not written if the examination of the members fails', async (t) => {
+    const node = await (await setUp(t)).node();
+    const examine = () => Promise.reject(new Error('unreachable'));
+    const stop = new AbortController();
+    const joining = assert.rejects(node.join(stop.signal, examine), /the start was aborted: unreachable/);
+    await eventually(() => node.retries.length > 1);
+    stop.abort();
+    await joining;
+    assert.deepEqual(await node.pod.metadata(), UNTOUCHED);
+  });
+});
+
+describe('the member list', { concurrency: true }, () => {
+  it('has the ready pods of its cluster, with the addresses that the members use', async (t) => {
+    const nodes = await setUp(t);
+    await nodes.csharpPod('a', { ip: '127.0.0.5' });
+    await nodes.csharpPod('b', { labels: { host: 'b.example' }, kinds: '' });
+    await nodes.csharpPod('c', { labels: { 'host-prefix': 'c-0' }, subdomain: 'web' });
+    await nodes.csharpPod('not-ready', { isReady: false });
+    await nodes.csharpPod('elsewhere', { labels: { cluster: 'other' } });
+    await nodes.goPod('go', { ip: '127.0.0.6', labels: { cluster: 'go', host: 'ignored' } });
+    const kinds = ['Hello', 'prototopic'];
+    assert.deepEqual((await nodes.client()).lists, [
+      [
+        { id: 'a', host: '127.0.0.5', port: 8090, kinds },
+        { id: 'b', host: 'b.example', port: 8090, kinds: [] },
+        { id: 'c', host: `c-0.web.${nodes.namespace.name}.svc.cluster.local`, port: 8090, kinds },
+      ],
+    ]);
+    const goClient = await nodes.client({ cluster: 'go', dialect: go });
+    assert.deepEqual(goClient.lists, [[{ id: 'go', host: '127.0.0.6', port: 8090, kinds: ['Hello'] }]]);
+  });
+
+  it('of a client needs only list and watch, no pod of its own, and can be in a different namespace', async (t) => {
+    const [here, there] = [await setUp(t), await setUp(t)];
+    const serviceAccount = await here.namespace.account(['list', 'watch'], 'reader', there.namespace);
+    await there.csharpPod('elsewhere', { labels: { cluster: 'shop-v2' } });
+    const client = await here.client({ serviceAccount, namespace: there.namespace.name, podName: 'absent' });
+    assert.match(
+      client.retries.at(-1)!,
+      /no other member of shop is ready in namespace test-\d+; other clusters in this namespace: shop-v2/,
+    );
+    const pod = await there.csharpPod('a');
+    await untilIds(client, 'a');
+    await pod.delete();
+    await untilIds(client);
+  });
+
+  for (const [fault, create] of Object.entries<(nodes: PodNodes) => Promise<TestPod>>({
+    'no member-id': (nodes) => nodes.namespace.pod({ labels: { cluster: 'shop' }, isReady: false }),
+    'no valid port': (nodes) => nodes.csharpPod('x', { labels: { port: 'http' } }),
+    'no annotation kinds': (nodes) => nodes.namespace.pod({ labels: { cluster: 'shop', port: '1', 'member-id': 'x' } }),
+    'the same member-id': (nodes) => nodes.csharpPod('a'),
+    'with the dialect go': (nodes) => nodes.goPod('x'),
+  }))
+    it(`lacks a pod that stops the lists of C# (${fault}); its name is logged once, and a new member waits`, async (t) => {
+      const nodes = await setUp(t);
+      await nodes.csharpPod('a');
+      const [client, pod, node] = [await nodes.client(), await create(nodes), await nodes.node()];
+      const joining = node.join();
+      const problem = new RegExp(`pod ${pod.name} .*${fault}.*C# members`);
+      await eventually(() => node.retries.filter((reason) => problem.test(reason)).length > 1);
+      assert.deepEqual(await node.pod.metadata(), UNTOUCHED);
+      await eventually(() => client.log.count(problem) > 0);
+      await pod.delete();
+      await joining;
+      await untilIds(client, 'a', node.self.id);
+      assert.equal(client.log.count(new RegExp(`^error: ${problem.source}`)), 1);
+    });
+
+  it('keeps the member of a lost node, logs how to remove it, and does not examine it', async (t) => {
+    const nodes = await setUp(t);
+    const [stranded, gated] = [await nodes.csharpPod('a'), await nodes.csharpPod('b')];
+    await stranded.failConditionReady();
+    await gated.failConditionReady('ReadinessGatesNotReady');
+    const node = await nodes.node();
+    let examined: readonly Member[] = [];
+    await node.join(undefined, async (others) => {
+      examined = others;
+    });
+    assert.deepEqual([examined.map(({ id }) => id), node.ids.length, node.provider.isReliable], [['b'], 3, false]);
+    assert.equal(node.log.count(new RegExp(`^error: node node-1 of .*kubectl delete pod ${stranded.name} .*--force`)), 1);
+    await stranded.delete();
+    await eventually(() => node.provider.isReliable);
+  });
+});
+
+describe('a member', { concurrency: true }, () => {
+  it('lists itself only when its pod is ready', async (t) => {
+    const nodes = await setUp(t);
+    const node = await nodes.member({ pod: await nodes.namespace.pod({ isReady: false }) });
+    assert.deepEqual(node.ids, []);
+    assert.match(node.obstacle!, /^pod pod-\d+ is not ready \(container main\)/);
+    await node.pod.setReady(true);
+    await untilIds(node, node.self.id);
+    assert.deepEqual([node.obstacle, node.lost], [undefined, []]);
+  });
+
+  for (const [what, change, reason] of [
+    ['is not ready', (pod) => pod.setReady(false), /is not ready \(container main\), so the other members have removed this one/],
+    ['loses its label', (pod) => pod.setLabels({ cluster: null }), /the labels of pod \S+ were removed/],
+    ['is deleted', (pod) => pod.delete(), /or the pod was deleted/],
+    ['gets a different port', (pod) => pod.setLabels({ port: '1' }), /the labels of pod \S+ were changed/],
+    ['announces a different process', (pod) => pod.setLabels({ 'member-id': 'other' }), /a pod can announce only one member/],
+  ] as readonly [string, (pod: TestPod) => Promise<void>, RegExp][])
+    it(`is lost if its pod ${what}`, async (t) => {
+      const node = await (await setUp(t)).member();
+      await change(node.pod);
+      await eventually(() => assert.match(node.lost.join('\n'), reason));
+      await node.leave();
+      assert.deepEqual([node.lost.length, node.ids, node.log.count(/^warn/)], [1, [], 0]);
+      if (what.includes('process')) assert.ok(Object.values((await node.pod.metadata()).labels).includes('other'));
+    });
+
+  it('stays if only an init container is not ready, which changes the condition ContainersReady', async (t) => {
+    const nodes = await setUp(t);
+    const node = await nodes.member();
+    await node.pod.setReady(true);
+    await nodes.csharpPod('a');
+    await untilIds(node, 'a', node.self.id);
+    await node.provider.checkRegistration!();
+    assert.deepEqual(node.lost, []);
+  });
+
+  it('warns about a readiness probe that uses /readyz', async (t) => {
+    const nodes = await setUp(t);
+    for (const [readinessProbe, warnings] of [
+      [{ httpGet: { path: '/readyz', port: 8080 } }, 1],
+      [{ exec: { command: ['protogate', 'ready'] } }, 1],
+      [{ httpGet: { path: '/livez', port: 8080 } }, 0],
+    ] as const) {
+      const node = await nodes.member({ pod: await nodes.namespace.pod({ container: { readinessProbe } }) });
+      assert.equal(node.log.count(/^warn: the readiness probe of container main uses \/readyz/), warnings);
+    }
+  });
+});
+
+describe('the start', { concurrency: true }, () => {
+  for (const verb of MEMBER_VERBS)
+    it(`names the missing verb ${verb}, and writes nothing`, async (t) => {
+      const nodes = await setUp(t);
+      const serviceAccount = await nodes.namespace.account(
+        MEMBER_VERBS.filter((each) => each !== verb),
+        'gateway',
+      );
+      const { name } = nodes.namespace;
+      const message = new RegExp(`^service account ${name}/gateway cannot ${verb} pods in namespace ${name}: bind it to a Role`);
+      const error = { code: 'PROVIDER_FAILED', retryable: false, message };
+      const node = await nodes.node({ serviceAccount });
+      await assert.rejects(node.join(), error);
+      assert.deepEqual(await node.pod.metadata(), UNTOUCHED);
+      if (verb === 'list' || verb === 'watch') await assert.rejects(nodes.client({ serviceAccount }), error);
+    });
+
+  for (const [what, options, code, message] of [
+    ['a pod that does not exist', { podName: 'absent' }, 'PROVIDER_FAILED', /^pod absent does not exist in namespace .*POD_NAME/],
+    ['a missing token', { serviceAccount: '/absent' }, 'CONFIG_INVALID', /automountServiceAccountToken/],
+    ['a cluster name that is not a label', { cluster: 'my shop' }, 'CONFIG_INVALID', /"my shop" cannot be a Kubernetes label/],
+    ['a Go kind that is not a label', { dialect: go, kinds: ['x'.repeat(59)] }, 'CONFIG_INVALID', /cannot be announced to Go members/],
+    ['a kind with a semicolon', { kinds: ['a;b'] }, 'CONFIG_INVALID', /the kind a;b cannot be announced/],
+  ] as readonly [string, PodNodeOptions, string, RegExp][])
+    it(`rejects ${what}`, async (t) => assert.rejects((await setUp(t)).member(options), { code, message, retryable: false }));
+
+  it('rejects an address other than that of the pod, and members of a different dialect', async (t) => {
+    const nodes = await setUp(t);
+    const pod = await nodes.namespace.pod({ ip: '127.0.0.9' });
+    await assert.rejects(nodes.member({ pod }), /advertises 127\.0\.0\.1, but the members connect to 127\.0\.0\.9/);
+    await nodes.goPod('a');
+    for (const start of ['member', 'client'] as const) await assert.rejects(nodes[start](), /the members of shop use the dialect go/);
+  });
+
+  it('accepts a host name only for C#', async (t) => {
+    const nodes = await setUp(t);
+    const [inCsharp, inGo] = [await nodes.node(), await nodes.node({ dialect: go, cluster: 'go' })];
+    for (const node of [inCsharp, inGo]) Object.assign(node.self, { host: 'gateway.example' });
+    await assert.rejects(inGo.join(), /advertises gateway\.example/);
+    await inCsharp.join();
+    assert.deepEqual((await nodes.client()).lists, [[inCsharp.self]]);
+    assert.equal(inCsharp.log.count(/^warn: only C# 1.7 and later/), 1);
+  });
+
+  it('reads the token again after it was refused, and after its file was missing', async (t) => {
+    const nodes = await setUp(t);
+    const serviceAccount = await nodes.namespace.account(MEMBER_VERBS);
+    const file = join(serviceAccount, 'token');
+    const token = readFileSync(file, 'utf8');
+    writeFileSync(file, 'expired');
+    const node = await nodes.node({ serviceAccount });
+    const joining = node.join();
+    await eventually(() => assert.match(node.retries.join(), /does not accept the service account token/));
+    rmSync(file);
+    await eventually(() => assert.match(node.retries.join(), /cannot read the service account token/));
+    writeFileSync(file, `${token}\n`);
+    await joining;
+  });
+});
+
+describe('the two ids of Go members', { concurrency: true }, () => {
+  const idsIn = (members: readonly Member[] = []) => members.map(({ id, listedId }) => `${id}/${listedId}`);
+
+  it('are in the first list, and other gateways get no handshake', async (t) => {
+    const nodes = await setUp(t);
+    const gateway = await nodes.member({ dialect: go });
+    await nodes.goPod('label');
+    const client = await nodes.client({ dialect: go, identify: () => sleep(100, { id: 'system' }) });
+    assert.deepEqual(client.lists.map(idsIn), [[`${gateway.self.id}/undefined`, 'system/label']]);
+  });
+
+  it('are found later if the member does not reply at first, and again after a restart', async (t) => {
+    const nodes = await setUp(t);
+    const pod = await nodes.goPod('label');
+    let id: string | undefined;
+    const client = await nodes.client({
+      dialect: go,
+      identify: () => (id ? Promise.resolve({ id }) : Promise.reject(new Error('frozen'))),
+    });
+    id = 'first';
+    await untilIds(client, 'first');
+    id = 'second';
+    await pod.restartContainer();
+    await untilIds(client, 'second');
+    assert.deepEqual(client.lists.map(idsIn), [['label/undefined'], ['first/label'], ['second/label']]);
+  });
+});
