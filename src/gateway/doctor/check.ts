@@ -5,6 +5,7 @@ import type { LiveSchemas } from '../live-schemas.ts';
 import type { Membership } from '../membership.ts';
 import type { NatsConnection } from '../nats/index.ts';
 import type { Contact } from './contacts.ts';
+import type { PodReader } from './pods.ts';
 
 /** In the order of the output. */
 export const GROUPS = ['config', 'machine', 'consul', 'kubernetes', 'members', 'kinds', 'nats', 'http', 'log'] as const;
@@ -52,6 +53,8 @@ export interface Subject {
   readonly isRunning: boolean;
   /** Connects to all members of all memberships. The checks of a run share the result. */
   readonly contacts: () => Promise<readonly Contact[]>;
+  /** The checks of a run share the result. */
+  readonly pods: PodReader;
   readonly signal: AbortSignal;
 }
 

@@ -12,7 +12,6 @@ import type { WireForm } from '../../member/wire/index.ts';
 import type { Membership } from '../membership.ts';
 import type { Subject } from './check.ts';
 import { withAgent } from './consul-agent.ts';
-import { podApiOf } from './pod-api.ts';
 
 /** Time limit of a handshake, in ms. */
 const HANDSHAKE_MS = 1500;
@@ -44,7 +43,7 @@ export interface Contact {
   readonly form?: WireForm | undefined;
 }
 
-type Contacted = Pick<Subject, 'config' | 'memberships' | 'certificates'>;
+type Contacted = Pick<Subject, 'config' | 'memberships' | 'certificates' | 'pods'>;
 
 /** Connects to all members of all memberships. */
 export async function contactMembers(subject: Contacted, signal?: AbortSignal): Promise<readonly Contact[]> {
@@ -64,8 +63,8 @@ async function listedMembers({ name, dialect, clusterName, cluster }: Membership
     return config.provider.static.members.map((member) => hostAndPortOf(typeof member === 'string' ? member : member.address));
   if (!isClusterDialect(dialect)) return cluster.members;
   const read = async () => {
-    const api = await podApiOf(config);
-    if (api !== undefined) return listingOf((await api.list(clusterName)).pods, dialect).members.map(({ member }) => member);
+    const list = await subject.pods(config);
+    if (list !== undefined) return listingOf(list.pods, dialect).members.map(({ member }) => member);
     return withAgent(config, subject, async (agent) => {
       const { entries } = await agent.health(clusterName);
       return membersIn(entries.filter((entry) => isPassing(entry) && dialectOf(clusterName, entry) === dialect)).members;

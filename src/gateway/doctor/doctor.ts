@@ -16,6 +16,7 @@ import { logChecks } from './log.ts';
 import { machineChecks } from './machine.ts';
 import { memberChecks } from './members.ts';
 import { natsChecks } from './nats.ts';
+import { newPodReader } from './pods.ts';
 import { programChecks } from './programs.ts';
 
 /** All checks, in the order of their codes. A check can only be the cause of problems that later ones find. */
@@ -38,16 +39,17 @@ export const CHECKS: readonly Check[] = [
 /** Time limit of a check, in ms. */
 const MAX_CHECK_MS = 4000;
 
-type Examined = Omit<Subject, 'signal' | 'contacts'> & { readonly signal?: AbortSignal };
-type Shared = Examined & Pick<Subject, 'contacts'>;
+type Examined = Omit<Subject, 'signal' | 'contacts' | 'pods'> & { readonly signal?: AbortSignal };
+type Shared = Examined & Pick<Subject, 'contacts' | 'pods'>;
 
 /** Runs all checks at the same time. Never rejects. */
 export async function examine(subject: Examined, checks: readonly Check[] = CHECKS): Promise<DoctorReport> {
   let contacts: Promise<readonly Contact[]> | undefined;
   const shared: Shared = {
     ...subject,
+    pods: newPodReader(),
     contacts: () => {
-      contacts ??= contactMembers(subject, subject.signal);
+      contacts ??= contactMembers(shared, subject.signal);
       return contacts;
     },
   };

@@ -13,7 +13,6 @@ import { isLoopback } from './address.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { listed, problemIn } from './finding.ts';
 import { mixedForms } from './members.ts';
-import { podApiOf } from './pod-api.ts';
 import { hostsActors, noMembers } from './role.ts';
 
 interface Access {
@@ -51,10 +50,9 @@ function forEachMembership(run: (access: Access) => Promise<readonly Finding[]>)
 function forEachCluster(run: (pods: Pods) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
   return forEachMembership(async (access) => {
     const { config, membership, subject } = access;
-    const api = (await podApiOf(config))!;
+    const { api, pods } = await subject.pods(config)!;
     // The configuration does not allow Kotlin nodes with this provider.
     const dialect = membership.dialect as ClusterDialect;
-    const { pods } = await api.list(config.cluster, subject.signal);
     return run({ api, dialect, listing: listingOf(pods, dialect), ...access });
   });
 }
@@ -79,8 +77,7 @@ export const kubernetesChecks: readonly Check[] = [
 async function checkAccess({ membership, config, subject }: Access): Promise<readonly Finding[]> {
   const { signal } = subject;
   try {
-    const api = (await podApiOf(config))!;
-    const { version } = await api.list(config.cluster, signal);
+    const { api, version } = await subject.pods(config)!;
     const ofMember = hostsActors(subject, membership) ? [api.getOwnPod(signal), api.tryPatch(signal)] : [];
     const results = await Promise.allSettled([api.tryWatch(config.cluster, version, signal), ...ofMember]);
     const failures = new Map(results.flatMap((result) => (result.status === 'rejected' ? [[result.reason.message, result.reason]] : [])));

@@ -24,7 +24,7 @@ const CLOSING_MS = 500;
 export async function openSubject(
   config: GatewayConfig,
   options: Pick<Subject, 'probe'> & { readonly signal?: AbortSignal } = {},
-): Promise<{ readonly subject: Omit<Subject, 'contacts'>; close(): Promise<void> }> {
+): Promise<{ readonly subject: Omit<Subject, 'contacts' | 'pods'>; close(): Promise<void> }> {
   const logger = silentLogger;
   const { probe, signal = new AbortController().signal } = options;
   // Each check listens to it.

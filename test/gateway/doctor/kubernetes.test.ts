@@ -82,7 +82,7 @@ const FAULTS: Readonly<Record<string, readonly [string, RegExp, (system: System)
   'a member that has ended': ['PG301', /127.0.0.1:1.*delete the pod/, withChange(({ namespace }) => namespace.pod({ labels, kinds: '' }))],
 };
 
-describe('protogate doctor on Kubernetes', { concurrency: 8 }, () => {
+describe('protogate doctor on Kubernetes', { concurrency: 3 }, () => {
   let server: ApiServer;
   before(async () => {
     delete process.env['KUBERNETES_SERVICE_HOST'];
