@@ -25,8 +25,13 @@ static class ClusterSetup
         return config;
     }
 
-    static ConsulMembership Membership(Flags flags)
+    static IClusterProvider Membership(Flags flags)
     {
+        if (flags.Text("kubernetes") is { } api)
+        {
+            var account = flags.Text("service-account", "/var/run/secrets/kubernetes.io/serviceaccount");
+            return new KubernetesMembership(new Uri(api), account, flags.Text("pod", Environment.MachineName));
+        }
         var membership = new ConsulMembership(new Uri(flags.Text("consul", "http://127.0.0.1:8500")), flags.Text("consul-token"));
         flags.Milliseconds("consul-ttl", time => membership.Ttl = time);
         flags.Milliseconds("consul-refresh", time => membership.Refresh = time);

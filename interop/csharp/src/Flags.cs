@@ -12,6 +12,7 @@ sealed class Flags
         "heartbeat-expiration", "gossip-interval", "gossip-timeout", "gossip-fanout", "gossip-debug",
         "mode", "send", "chunk", "strategy", "dedup", "cache-invalidation", "spawn-guard",
         "consul-token", "consul-ttl", "consul-refresh", "consul-deregister-critical", "consul-wait",
+        "kubernetes", "service-account", "pod",
         "gossip-events", "deadletters",
     ];
 
