@@ -19,7 +19,7 @@ data:
         listen: 0.0.0.0:8091
         advertise: ${POD_IP}:8091
         provider: { kubernetes: {} }
-    nats: { url: nats://nats:4222 }
+    nats: { url: nats://nats:4222 } # Remove this line if you have no NATS server
     http: { listen: 0.0.0.0:8080 } # The probes connect to the address of the pod
     schemas: [order.proto]
     federation:

@@ -39,9 +39,9 @@ spec:
             - { name: http, containerPort: 8080 }
             - { name: csharp, containerPort: 8090 }
             - { name: go, containerPort: 8091 }
-          # The pod becomes ready, and a rolling update continues, when the gateway can call actors.
+          # The pod becomes ready, and a rolling update continues, when the gateway has joined all its clusters and NATS.
           startupProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: "/readyz?all", port: http }
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 600

@@ -15,5 +15,6 @@ spec:
         - namespaceSelector:
             matchLabels: { kubernetes.io/metadata.name: monitoring }
           podSelector:
-            matchLabels: { app.kubernetes.io/name: prometheus }
+            # Not matchLabels, because kustomize would add the labels of the gateway.
+            matchExpressions: [{ key: app.kubernetes.io/name, operator: In, values: [prometheus] }]
       ports: [{ port: http }]

@@ -104,7 +104,7 @@ function templateRemedy(out: string, isReplaced: boolean, missing: string, { com
   const options = out === '-' ? '' : `${out === DEFAULT_CONFIG ? '' : ` --out ${shellWord(out)}`} --force`;
   const again = `Start ${missing} and run \`${command} init${options}\` again, with \`--consul URL\` if Consul has another address`;
   if (isReplaced) return `${out} stays unchanged. ${again}.`;
-  return `${out === '-' ? 'This' : out} is only a template. ${again}. Without Consul, list the members in \`provider.static\`. For an example system, run \`${command} demo\`.`;
+  return `${out === '-' ? 'This' : out} is only a template. ${again}. Without Consul, use \`provider: { kubernetes: {} }\`, or list the members in \`provider.static\`. For an example system, run \`${command} demo\`.`;
 }
 
 async function membershipOf(

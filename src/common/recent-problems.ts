@@ -59,6 +59,8 @@ export class RecentProblems {
   }
 
   #add(level: 'warn' | 'error', fields: LogFields, message: string): void {
+    // The doctor checks the pods itself. An old line could advise to delete a pod that works again.
+    if (fields['pod'] !== undefined) return;
     const problems = this.#problems[level];
     // Messages that differ only in a number have the same cause, but the numbers of an address matter.
     const cause = excerpt(message, MAX_TEXT).replace(/(?<![\d.:])\d+(?![\d.:])/g, '');

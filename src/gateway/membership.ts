@@ -184,7 +184,6 @@ export class Membership {
   get status(): PartStatus {
     const { joined, members, address, silentMembers, role, obstacle, delay = this.#problem } = this.#cluster;
     if (!joined) return { ready: false, detail: `not a ${role} of ${this.clusterName}: ${delay}` };
-    if (obstacle !== undefined) return { ready: false, detail: `can call ${this.clusterName}, but hosts no actors: ${obstacle}` };
     const details = [`${role} ${address} of ${this.clusterName}`, `${members.length} ${members.length === 1 ? 'member' : 'members'}`];
     const withheld = this.#deps.offers.withheldIn(this.name);
     if (withheld.length > 0) details.push(`does not offer ${withheld.join(', ')} because other members host it`);
@@ -192,7 +191,10 @@ export class Membership {
     if (missing.length > 0) details.push(`does not host ${missing.join(', ')}${this.#isOnlyClient ? ', because it is a client' : ' yet'}`);
     details.push(...this.#deps.unhostedKinds(this), ...this.#deps.schemas.current.ignored);
     if (silentMembers.length > 0) details.push(`no reply from ${this.canCall ? '' : 'any of them: '}${formatAddresses(silentMembers)}`);
-    return { ready: this.canCall && withheld.length === 0 && missing.length === 0, detail: details.join(', ') };
+    const ready = this.canCall && withheld.length === 0 && missing.length === 0;
+    if (obstacle === undefined) return { ready, detail: details.join(', ') };
+    const detail = `can call ${this.clusterName}, but hosts no actors: ${obstacle}`;
+    return { ready: false, detail, ...(ready && 'kubernetes' in this.#config.provider && { waitsForPod: true }) };
   }
 
   /** Calls the listener after every change of the members or of `cluster`. @returns a function that removes the listener */

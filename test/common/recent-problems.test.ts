@@ -48,3 +48,9 @@ it('keeps no values of messages, and a limited number of bytes', () => {
   for (let i = 0; i < 1000; i++) logger.error({}, `${'x'.repeat(i)} ${'long '.repeat(1000)}`);
   assert.ok(JSON.stringify(found()).length < 50_000);
 });
+
+it('leaves out problems of pods, because the doctor checks their current state', () => {
+  const { logger, found } = setUp();
+  logger.error({ pod: 'web-1' }, 'delete the pod');
+  assert.deepEqual(found(), []);
+});

@@ -3,6 +3,8 @@ export interface PartStatus {
   readonly ready: boolean;
   /** One readable line: why the part is not ready, or what it is connected to. */
   readonly detail: string;
+  /** True if the part will be ready as soon as the pod of this gateway is ready. */
+  readonly waitsForPod?: true;
 }
 
 /**
@@ -22,6 +24,11 @@ export interface ReadinessReport {
   readonly memberships: Readonly<Record<string, PartStatus>>;
   /** Absent when the NATS API is not configured. */
   readonly nats?: PartStatus;
+}
+
+/** The condition of `/readyz?all`. A startup probe uses it, so a part that waits for this probe counts as ready. */
+export function hasStarted(report: ReadinessReport): boolean {
+  return report.ready && partsOf(report).every(([, { ready, waitsForPod }]) => ready || waitsForPod);
 }
 
 /** The name and status of each part. */

@@ -64,7 +64,7 @@ function findSecondPodMembers(config: GatewayConfig): ConfigProblem[] {
   );
   return others.map((other) => ({
     key: `memberships[${config.memberships.indexOf(other)}].provider`,
-    message: `${ONE_MEMBER_PER_POD}, but this gateway is a member in ${first?.name} and in ${other.name}: set the role of one of them to client, or use one gateway for each (docs/kubernetes.md)`,
+    message: `${ONE_MEMBER_PER_POD}, but this gateway is a member in ${first?.name} and in ${other.name}: use one gateway for each of them. A gateway can call a cluster with the role client (docs/kubernetes.md#hybrid-systems)`,
   }));
 }
 

@@ -113,7 +113,7 @@ function describeIssue(issue: z.core.$ZodIssue, draft: Draft, root: Shape): Conf
   }
   const value = valueAt(draft.tree, path);
   if (value === undefined) return [{ key, message: `is missing${shape?.description === undefined ? '' : ` (${shape.description})`}` }];
-  if (value === null) return [{ key, message: 'is empty' }];
+  if (value === null) return [{ key, message: path.at(-2) === 'provider' ? 'is empty: write {} for the defaults' : 'is empty' }];
   if (issue.code === 'invalid_value') return [{ key, message: `must be one of ${issue.values.map(String).join(', ')}` }];
   if (issue.code !== 'invalid_type') return [{ key, message: issue.message }];
   if (shape?.format === 'host-port') return [{ key, message: `${JSON.stringify(value)} is not host:port` }];

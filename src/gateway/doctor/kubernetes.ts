@@ -1,10 +1,11 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { formatDuration } from '../../common/units.ts';
 import { addressOf } from '../../member/cluster/index.ts';
+import { listedIdOf } from '../../member/cluster/member.ts';
 import type { ClusterDialect } from '../../member/dialects/index.ts';
 import { clusterIn, hasSecondId, portIn } from '../../member/providers/kubernetes/labels.ts';
-import { checkDialect, describeEmptyCluster, type Listing, listingOf } from '../../member/providers/kubernetes/listing.ts';
-import { checkOwnPod } from '../../member/providers/kubernetes/own-pod.ts';
+import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMember } from '../../member/providers/kubernetes/listing.ts';
+import { checkNamespace, checkOwnPod } from '../../member/providers/kubernetes/own-pod.ts';
 import { type Container, describeNotReady, isReady, type Pod } from '../../member/providers/kubernetes/pod.ts';
 import { KubernetesFailure, type PodApi } from '../../member/providers/kubernetes/pod-api.ts';
 import { formatHostPort, type MembershipConfig } from '../config/index.ts';
@@ -37,7 +38,6 @@ function forEachMembership(run: (access: Access) => Promise<readonly Finding[]>)
       try {
         return (await run({ membership, config, subject })).map((finding) => ({ membership: config.name, ...finding }));
       } catch (error) {
-        // PG211 reports why the API server cannot be used.
         if (!(error instanceof ProtogateError || error instanceof NotChecked)) throw error;
         return [{ status: 'skipped', detail: error.message, membership: config.name } as const];
       }
@@ -50,7 +50,9 @@ function forEachMembership(run: (access: Access) => Promise<readonly Finding[]>)
 function forEachCluster(run: (pods: Pods) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
   return forEachMembership(async (access) => {
     const { config, membership, subject } = access;
-    const { api, pods } = await subject.pods(config)!;
+    const { api, pods } = await subject.pods(config)!.catch(() => {
+      throw new NotChecked('see PG211');
+    });
     // The configuration does not allow Kotlin nodes with this provider.
     const dialect = membership.dialect as ClusterDialect;
     return run({ api, dialect, listing: listingOf(pods, dialect), ...access });
@@ -78,12 +80,14 @@ async function checkAccess({ membership, config, subject }: Access): Promise<rea
   const { signal } = subject;
   try {
     const { api, version } = await subject.pods(config)!;
-    const ofMember = hostsActors(subject, membership) ? [api.getOwnPod(signal), api.tryPatch(signal)] : [];
+    const isMember = hostsActors(subject, membership);
+    if (isMember) checkNamespace(api.environment);
+    const ofMember = isMember ? [api.getOwnPod(signal), api.tryPatch(signal)] : [];
     const results = await Promise.allSettled([api.tryWatch(config.cluster, version, signal), ...ofMember]);
     const failures = new Map(results.flatMap((result) => (result.status === 'rejected' ? [[result.reason.message, result.reason]] : [])));
     if (failures.size > 0) return [...failures.values()].map(accessProblem);
     const { url, namespace } = api.environment;
-    return [{ status: 'ok', title: `the API server at ${url} allows all requests of this gateway in namespace ${namespace}` }];
+    return [{ status: 'ok', title: `the API server at ${url} allows all requests for ${config.cluster} in namespace ${namespace}` }];
   } catch (error) {
     return [accessProblem(error)];
   }
@@ -112,17 +116,39 @@ async function checkLabels({ config, listing, membership, subject }: Pods): Prom
 }
 
 async function checkPodOfGateway({ api, config, dialect, membership, subject }: Pods): Promise<readonly Finding[]> {
-  if (!hostsActors(subject, membership)) return [{ status: 'ok', title: 'this gateway is a client, so it writes no labels' }];
-  const pod = await api.getOwnPod(subject.signal);
+  const isMember = hostsActors(subject, membership);
+  // A client does not need the permission, and its pod can be in a different namespace.
+  const pod = await api.getOwnPod(subject.signal).catch(() => undefined);
+  if (!isMember) {
+    const findings = pod === undefined ? [] : checkProbePort(pod, subject);
+    return findings.length > 0
+      ? findings
+      : [{ status: 'ok', title: `this gateway is a client of ${config.cluster}, and needs no labels for it` }];
+  }
+  if (pod === undefined) throw new NotChecked('see PG211');
   const { listen, advertise = listen } = config;
   // With port 0, the labels of this cluster can belong to the running gateway.
   const port = advertise.port || listen.port || (clusterIn(pod) === config.cluster && portIn(pod)) || 0;
   const refusal = await checkOwnPod(pod, { host: advertise.host, port }, dialect).catch(toError);
-  return [
+  const findings = [
     ...(refusal === undefined ? [] : [problemIn(refusal.message, '')]),
+    ...checkProbePort(pod, subject),
     ...pod.containers.flatMap((container) => checkProbe(container, subject)),
     ...(subject.isRunning && !isReady(pod) ? [notReadyFinding(pod, 'error', 'this gateway hosts no actors')] : []),
   ];
+  return findings.length > 0 ? findings : [{ status: 'ok', title: `pod ${pod.name} can be a member of ${config.cluster}` }];
+}
+
+/** Finds a probe that cannot connect to this gateway. If the pod has several containers, only the port shows which one is the gateway. */
+function checkProbePort({ containers }: Pod, { config: { http } }: Subject): readonly Finding[] {
+  return containers.flatMap(({ name, readinessProbe }): readonly Finding[] => {
+    const port = readinessProbe?.port;
+    const isSamePort = port === http?.listen.port;
+    if (port === undefined || (isSamePort ? !isLoopback(http!.listen.host) : containers.length > 1)) return [];
+    const listens = http === undefined ? 'has no http section' : `listens on ${formatHostPort(http.listen)}`;
+    const title = `the readiness probe of container ${name} cannot connect to port ${port}, because this gateway ${listens}`;
+    return [{ status: 'error', title, detail: 'the pod never becomes ready', remedy: `set http.listen to 0.0.0.0:${port}` }];
+  });
 }
 
 function checkProbe({ name, readinessProbe: probe }: Container, { config: { http, limits } }: Subject): readonly Finding[] {
@@ -130,10 +156,6 @@ function checkProbe({ name, readinessProbe: probe }: Container, { config: { http
   const isOfGateway = probe.port === undefined ? probe.usesReadyz : probe.port === http?.listen.port;
   if (!isOfGateway) return [];
   const subject = `the readiness probe of container ${name}`;
-  if (http !== undefined && probe.port !== undefined && isLoopback(http.listen.host)) {
-    const title = `${subject} cannot reach ${formatHostPort(http.listen)}, so no member ever lists this gateway`;
-    return [{ status: 'error', title, remedy: `set http.listen to 0.0.0.0:${http.listen.port}` }];
-  }
   if (probe.usesReadyz) {
     const title = `${subject} uses /readyz, so the members evict this gateway whenever it cannot call actors for a moment`;
     return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz for the startup probe' }];
@@ -159,11 +181,22 @@ async function checkMembers({ api, dialect, listing, membership, subject }: Pods
     const title = `pod ${pod.name} has the labels of a former process, so members send messages to the wrong one`;
     return [{ status: 'error', title, detail: `listed: ${member.id}, running: ${id}`, remedy: `delete the pod ${pod.name}`, peer }];
   });
-  const notReady = listing.notReady.filter(({ name }) => name !== api.environment.pod);
+  const isOther = ({ pod }: PodMember) => pod.name !== api.environment.pod;
+  const { joined, members } = membership.cluster;
+  const known = new Set(members.map(listedIdOf));
+  const removed = listing.members.filter((each) => joined && isOther(each) && !known.has(each.member.id));
   return [
     ...listing.stranded.map(({ text }) => problemIn(text, '')),
     ...replaced,
-    ...notReady.map((pod) => notReadyFinding(pod, 'warning', 'it is not a member')),
+    ...listing.notReady.filter(isOther).map(({ pod }) => notReadyFinding(pod, 'warning', 'it is not a member')),
+    ...removed.map(
+      ({ pod, member }): Finding => ({
+        status: 'warning',
+        title: `pod ${pod.name} is ready, but this gateway has removed its member, because it was not ready before or has left`,
+        remedy: `wait for a minute. If this finding stays, delete the pod ${pod.name}`,
+        peer: addressOf(member),
+      }),
+    ),
   ];
 }
 
@@ -196,5 +229,9 @@ function checkSpecs({ listing }: Pods): readonly Finding[] {
 
 async function checkSize({ api, config, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
   if (listing.members.some(({ member }) => member.id !== membership.cluster.memberId)) return [];
-  return [noMembers(subject, membership, await describeEmptyCluster(api, config.cluster, subject.signal))];
+  if (listing.foreign.length > 0) throw new NotChecked('see PG212');
+  const finding = noMembers(subject, membership, await describeEmptyCluster(api, config.cluster, subject.signal));
+  return [
+    finding.remedy ? { ...finding, remedy: `${finding.remedy}. For a different namespace, set provider.kubernetes.namespace` } : finding,
+  ];
 }

@@ -1,3 +1,4 @@
+import { hasStarted } from '../api/readiness.ts';
 import { ActorRequests } from './actor-requests.ts';
 import type { Exchange } from './connections.ts';
 import type { Dashboard } from './dashboard.ts';
@@ -6,6 +7,7 @@ import { bearerToken } from './grain-request.ts';
 import type { HttpApiOptions, HttpTarget } from './http-api.ts';
 import type { RequestLimits } from './request-limits.ts';
 import { send, sendJson } from './response.ts';
+import { queryOf } from './target.ts';
 
 /** What a path does. */
 export interface Resource {
@@ -29,9 +31,10 @@ export class Paths {
         access.admitHttp(bearerToken(request.headers), target);
         sendJson(response, 200, await content(name));
       });
-    const readiness = read(({ response }) => {
+    const readiness = read(({ request, response }) => {
       const report = status();
-      sendJson(response, report.ready ? 200 : 503, report);
+      const isReady = queryOf(request.url ?? '').has('all') ? hasStarted(report) : report.ready;
+      sendJson(response, isReady ? 200 : 503, report);
     });
     const deadLetters = (actions: DeadLetterActions) => deadLetterResource(actions, options, limits);
     const resources: Readonly<Record<string, Resource | undefined>> = {

@@ -468,6 +468,7 @@ export class Cluster {
       logger: this.#logger,
       identify: (address, abort) => this.remote.identify(address, abort),
       standingOf: (member) => this.#hosting?.coordination?.gossip.standingOf(member) ?? 'mutual',
+      hasDeparted: (memberId) => this.#members.hasDeparted(memberId),
     });
     this.#registration = new Registration({
       provider,
@@ -485,6 +486,7 @@ export class Cluster {
     }
     const examine = async (others: readonly Member[], abort?: AbortSignal) => {
       await this.#options.checkMembers?.(others, abort);
+      this.#members.expect(others);
       this.#connections.expect(others);
       await this.#hosting?.checkMembers(others, abort);
     };

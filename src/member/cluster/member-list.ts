@@ -25,6 +25,7 @@ export class MemberList {
   readonly #deps: MemberListDeps;
   readonly #departed = new Set<string>();
   #provided: readonly Member[] = [];
+  #expected: readonly Member[] = [];
   #topology: ClusterTopology = EMPTY_TOPOLOGY;
   #byId = new Map<string, Member>();
   #byAddress = new Map<string, Member>();
@@ -65,9 +66,15 @@ export class MemberList {
     return this.#departed.has(id);
   }
 
+  /** Call it before the registration. These members can send their block lists before the first `update`. */
+  expect(members: readonly Member[]): void {
+    this.#expected = members;
+  }
+
   /** Processes the complete member list of the provider. */
   update(provided: readonly Member[]): void {
     this.#provided = provided;
+    this.#expected = [];
     this.#apply();
   }
 
@@ -91,7 +98,7 @@ export class MemberList {
    * left, and sometimes healthy members (go-s.md §8.10).
    */
   readBlockList(memberId: string, blocked: readonly string[]): void {
-    const listedId = this.byId(memberId)?.listedId;
+    const listedId = (this.byId(memberId) ?? this.#expected.find(({ id }) => id === memberId))?.listedId;
     if (blocked.some((id) => id === memberId || id === listedId)) this.departBlocked(memberId);
   }
 

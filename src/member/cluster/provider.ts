@@ -26,7 +26,7 @@ export interface ClientStart {
    */
   onMembers(members: readonly Member[], obstacle?: string): void;
   /**
-   * Called when this process cannot continue with its id, and must join again: this member was registered and is no longer listed, or a client
+   * Called when this process cannot continue with its id, and must join again: this member was registered and is no longer listed, or it
    * has removed a member that replies again.
    */
   onSelfLost(reason: string): void;
@@ -99,6 +99,11 @@ export interface ProviderContext {
    * @default every node lists this member
    */
   readonly standingOf?: (member: Member) => Standing;
+  /**
+   * Whether this process ignores a member because it has left once.
+   * @default no member is ignored
+   */
+  readonly hasDeparted?: (memberId: string) => boolean;
 }
 
 /** Creates the provider of one membership. `consul({…})`, `kubernetes()` and `fixed({…})` return such a factory. */

@@ -176,6 +176,8 @@ export interface KubernetesDialect {
   readonly hasSecondId: boolean;
   /** Members see no changes while one running pod of the cluster has incomplete labels (kubernetes.md §3). */
   readonly stopsAtIncompletePod: boolean;
+  /** A member whose pod was not ready continues unless a different member blocks it. Then it removes its labels (kubernetes.md §4). */
+  readonly survivesNotReady: boolean;
 }
 
 /** The constants, codecs and hashes of one generation of Proto.Actor nodes. The behavior is in `src/member/cluster`. */

@@ -16,6 +16,8 @@ interface System {
   readonly namespace: TestNamespace;
   readonly memberPod: TestPod;
   addMember(options?: PodOptions): Promise<TestPod>;
+  /** Calls the function at the end of the case. */
+  later(undo: () => void): void;
   /** The configuration of a gateway that is a member. */
   config(changes?: { pod?: PodOptions; provider?: object; membership?: object; http?: string }): Promise<object>;
 }
@@ -41,6 +43,16 @@ const FAULTS: Readonly<Record<string, readonly [string, RegExp, (system: System)
   'no watch': ['PG211', /cannot watch pods.*Role/, withVerbs(['get', 'list', 'patch'])],
   'no patch': ['PG211', /cannot patch pods.*Role/, withVerbs(['get', 'list', 'watch'])],
   'a wrong pod name': ['PG211', /pod absent does not exist.*POD_NAME/, (system) => system.config({ provider: { pod: 'absent' } })],
+  'a member outside of its namespace': [
+    'PG211',
+    /must run in the namespace of its cluster/,
+    async (system) => {
+      const elsewhere = await TestNamespace.create(system.namespace.server);
+      system.later(() => elsewhere.close());
+      const serviceAccount = await elsewhere.account(['list', 'watch'], 'reader', system.namespace);
+      return system.config({ provider: { serviceAccount, namespace: system.namespace.name } });
+    },
+  ],
   'incomplete labels': [
     'PG212',
     /pod pod-\d has incomplete labels.*delete the pod/,
@@ -57,8 +69,13 @@ const FAULTS: Readonly<Record<string, readonly [string, RegExp, (system: System)
   'a probe of /readyz': ['PG213', /uses \/readyz.*\/livez/, (system) => system.config({ pod: probe('/readyz') })],
   'a probe that cannot connect': [
     'PG213',
-    /cannot reach 127.0.0.1:8080.*0.0.0.0/,
+    /cannot connect to port 8080.*127.0.0.1:8080.*0.0.0.0:8080/,
     (system) => system.config({ pod: probe('/livez'), http: '127.0.0.1:8080' }),
+  ],
+  'a client with a probe of a different port': [
+    'PG213',
+    /cannot connect to port 8080.*0.0.0.0:8081/,
+    (system) => system.config({ pod: probe('/livez'), http: '0.0.0.0:8081', membership: { role: 'client' } }),
   ],
   'a probe that fails during the drain': [
     'PG213',
@@ -116,7 +133,7 @@ describe('protogate doctor on Kubernetes', { concurrency: 3 }, () => {
       const base = { name: 'shop', dialect: 'csharp', cluster: 'shop', role: 'member', listen, provider: { kubernetes } };
       return { memberships: [{ ...base, ...membership }], http: { listen: http } };
     };
-    return { namespace, memberPod, addMember, config };
+    return { namespace, memberPod, addMember, config, later: (undo) => t.after(undo) };
   }
 
   for (const [name, [code, words, build]] of Object.entries(FAULTS))

@@ -328,6 +328,18 @@ describe('HTTP API: reads', () => {
     state.report = before;
   });
 
+  it('requires every part for /readyz?all, except one that waits for the startup probe', async () => {
+    const before = state.report;
+    const statusWith = async (part: object, ready = true) => {
+      state.report = { ...before, ready, memberships: { a: { ready: true, detail: '' }, b: { ready: false, detail: '', ...part } } };
+      return [(await send('GET', '/readyz')).status, (await send('GET', '/readyz?all')).status];
+    };
+    assert.deepEqual(await statusWith({}), [200, 503]);
+    assert.deepEqual(await statusWith({ waitsForPod: true }), [200, 200]);
+    assert.deepEqual(await statusWith({ ready: true }, false), [503, 503]);
+    state.report = before;
+  });
+
   it('reports metrics by API, hosted kind and code', async () => {
     await send('POST', '/v1/grains/Made-Up-Kind/r/Say', json, '{}');
     const { headers, text } = await send('GET', '/metrics');

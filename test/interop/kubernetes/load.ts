@@ -1,4 +1,3 @@
-import { toError } from '../../../src/common/errors.ts';
 import type { PodProcess } from '../../kubernetes/members.ts';
 
 const TICK_MS = 20;
@@ -41,7 +40,7 @@ export class Load {
     const startedMs = performance.now();
     const call = caller
       .call(`load-${Math.floor(Math.random() * IDENTITIES)}`)
-      .catch((error) => void this.failures.push(`${new Date().toISOString()} ${caller.pod.name}: ${toError(error).message}`))
+      .catch((error) => void this.failures.push(`${new Date().toISOString()} ${caller.pod.name}: ${error.message} ${error.cause ?? ''}`))
       .finally(() => {
         inFlight.delete(call);
         this.slowestMs = Math.max(this.slowestMs, performance.now() - startedMs);

@@ -154,12 +154,27 @@ export function kubernetesTests(dialect: Dialect): void {
       if (dialect === 'go')
         await eventually(async () => {
           const { checks } = await client.get('/v1/doctor');
-          assert.match(checks.find(({ code }: Json) => code === 'PG305').remedy, /delete the pod/);
+          for (const expected of ['PG214', 'PG305'])
+            assert.match(checks.find(({ code }: Json) => code === expected).remedy, /delete the pod/);
         }, LONG);
       else await eventually(async () => (await blocked.pod.metadata()).annotations === undefined, LONG);
-      const later = await newGateway('client');
-      await untilListed([later, ...everyone()]);
+      const [laterClient, laterMember] = await Promise.all([newGateway('client'), newGateway()]);
+      assert.ok(!(await laterMember.members()).includes(blocked.address));
+      gateways.push(laterMember);
+      await untilListed([laterClient, ...everyone()]);
       await callFromEveryone('without');
     });
+
+    if (dialect === 'csharp')
+      it('the only C# member returns after its pod was not ready', async () => {
+        await members.pop()!.stop();
+        await untilListed();
+        const [{ pod }] = members as [PodProcess];
+        await pod.setReady(false);
+        await untilListed([...gateways, client], gateways);
+        await pod.setReady(true);
+        await untilListed();
+        await callFromEveryone('only');
+      });
   });
 }

@@ -122,6 +122,14 @@ describe('members with two ids', () => {
     }
   });
 
+  it('are never listed if their block list arrives before the first list', () => {
+    const { list } = listOf(go);
+    list.expect([listedAs('label', 'system')]);
+    list.readBlockList('system', ['label']);
+    list.update([listedAs('label', 'system')]);
+    assert.deepEqual(idsIn(list), []);
+  });
+
   it('leave if their block list has one of their own ids', () => {
     for (const id of ['label', 'system']) {
       const { list } = listOf(go);

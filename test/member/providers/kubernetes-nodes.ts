@@ -16,6 +16,8 @@ export interface PodNodeOptions extends Omit<KubernetesOptions, 'pod'> {
   readonly pod?: TestPod;
   readonly podName?: string;
   readonly identify?: Identify;
+  /** @default true for all members */
+  readonly hasDeparted?: () => boolean;
 }
 
 export type PodNode = TestNode & { readonly pod: TestPod; readonly log: LinesLogger };
@@ -41,11 +43,15 @@ export class PodNodes {
 
   /** A node of the cluster `shop` that has not joined yet. */
   async node(options: PodNodeOptions = {}): Promise<PodNode> {
-    const { cluster = 'shop', dialect = csharp, kinds = ['prototopic'], port = 0, pod: given, podName, identify, ...settings } = options;
+    const { cluster = 'shop', dialect = csharp, kinds = ['prototopic'], port = 0, pod: given, podName, ...rest } = options;
+    const { identify, hasDeparted = () => true, ...settings } = rest;
     const pod = given ?? (await this.namespace.pod());
     const log = new LinesLogger();
     const factory = kubernetes({ ...this.namespace.optionsOf(pod), ...(podName && { pod: podName }), ...settings });
-    const node = await TestNode.start(cluster, () => factory({ dialect, logger: log, ...(identify && { identify }) }), { kinds, port });
+    const node = await TestNode.start(cluster, () => factory({ dialect, logger: log, hasDeparted, ...(identify && { identify }) }), {
+      kinds,
+      port,
+    });
     this.#nodes.push(node);
     return Object.assign(node, { pod, log });
   }

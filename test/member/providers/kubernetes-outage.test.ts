@@ -104,6 +104,21 @@ describe('a member', { concurrency: true }, () => {
     assert.match(node.lost.join(), /was not ready for a moment/);
   });
 
+  it('does not join again for a member that has removed its labels while the watch was silent', async (t) => {
+    const { server, nodes } = await setUp(t);
+    const pod = await nodes.csharpPod('a');
+    const node = await nodes.node({ returnMs: 2000, identify: async () => ({ id: 'a' }) });
+    server.fault = ({ verb, query }) => verb === 'watch' && query.get('timeoutSeconds') === '30';
+    await node.join();
+    for (const isReady of [false, true]) {
+      await pod.setReady(isReady);
+      await node.provider.checkRegistration!();
+    }
+    await pod.setLabels({ cluster: null });
+    await eventually(() => assert.deepEqual(node.ids, [node.self.id]));
+    assert.deepEqual(node.lost, []);
+  });
+
   it('joins when a frozen server runs again', async (t) => {
     const { server, nodes } = await setUp(t);
     const node = await nodes.node(FAST);

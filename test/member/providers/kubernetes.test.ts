@@ -216,6 +216,7 @@ describe('the start', { concurrency: true }, () => {
 
   for (const [what, options, code, message] of [
     ['a pod that does not exist', { podName: 'absent' }, 'PROVIDER_FAILED', /^pod absent does not exist in namespace .*POD_NAME/],
+    ['a different namespace', { namespace: 'other' }, 'CONFIG_INVALID', /^a member must run in the namespace of its cluster, other/],
     ['a missing token', { serviceAccount: '/absent' }, 'CONFIG_INVALID', /automountServiceAccountToken/],
     ['a cluster name that is not a label', { cluster: 'my shop' }, 'CONFIG_INVALID', /"my shop" cannot be a Kubernetes label/],
     ['a Go kind that is not a label', { dialect: go, kinds: ['x'.repeat(59)] }, 'CONFIG_INVALID', /cannot be announced to Go members/],
@@ -255,6 +256,35 @@ describe('the start', { concurrency: true }, () => {
     writeFileSync(file, `${token}\n`);
     await joining;
   });
+});
+
+describe('a member that was not ready and has its labels again', { concurrency: true }, () => {
+  const replies = { returnMs: 1000, identify: async () => ({ id: 'a' }) };
+  async function afterNotReady(t: TestContext, options: PodNodeOptions): Promise<readonly [PodNode, TestPod]> {
+    const nodes = await setUp(t);
+    const pod = await (options.dialect === go ? nodes.goPod('a') : nodes.csharpPod('a'));
+    const client = await nodes.client({ ...replies, ...options });
+    await pod.setReady(false);
+    await untilIds(client);
+    await pod.setReady(true);
+    return [client, pod];
+  }
+
+  it('makes this process join again, because no C# member has blocked it', async (t) => {
+    const [client] = await afterNotReady(t, {});
+    await eventually(() => assert.match(client.lost.join(), /was not ready, and its member is running again/));
+  });
+
+  for (const [when, options] of Object.entries<PodNodeOptions>({
+    'it is a Go member': { dialect: go },
+    'it does not reply': { identify: () => Promise.reject(new Error('refused')) },
+    'it is in the list again': { hasDeparted: () => false },
+  }))
+    it(`has no effect if ${when}`, async (t) => {
+      const [client] = await afterNotReady(t, options);
+      await sleep(2 * replies.returnMs);
+      assert.deepEqual(client.lost, []);
+    });
 });
 
 describe('the two ids of Go members', { concurrency: true }, () => {

@@ -7,4 +7,5 @@ export const kubernetes: KubernetesDialect = {
   hasHostLabels: true,
   hasSecondId: false,
   stopsAtIncompletePod: true,
+  survivesNotReady: true,
 };

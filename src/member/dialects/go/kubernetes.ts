@@ -6,4 +6,5 @@ export const kubernetes: KubernetesDialect = {
   hasHostLabels: false,
   hasSecondId: true,
   stopsAtIncompletePod: false,
+  survivesNotReady: false,
 };

@@ -36,7 +36,7 @@ export function checkHost(host: string, { name, ip }: Pod, { kubernetes }: Clust
   if (host === ip || (kubernetes.hasHostLabels && fitsLabel(host) && isIP(host) === 0 && host !== 'localhost')) return;
   throw invalid(
     `this member advertises ${host}, but the members connect to ${ip}, the address of pod ${name}: ` +
-      'set memberships[].advertise (library: remote.advertise) to the IP address of the pod (status.podIP)',
+      'set memberships[].advertise (library: remote.advertise) to the IP address of the pod, which the manifests pass as POD_IP',
   );
 }
 

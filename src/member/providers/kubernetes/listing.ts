@@ -22,8 +22,8 @@ export interface PodProblem {
 export interface Listing {
   /** The members that C# and Go list (kubernetes.md §3). */
   readonly members: readonly PodMember[];
-  /** Pods that would be members if they were ready. */
-  readonly notReady: readonly Pod[];
+  /** These would be members if their pods were ready. */
+  readonly notReady: readonly PodMember[];
   /** Pods whose labels cannot be read. */
   readonly incomplete: readonly PodProblem[];
   /** Pods with members of a different dialect. */
@@ -34,9 +34,13 @@ export interface Listing {
 
 export function listingOf(pods: readonly Pod[], dialect: ClusterDialect): Listing {
   const members = new Map<string, PodMember>();
-  const notReady: Pod[] = [];
+  const notReady: PodMember[] = [];
   const incomplete: PodProblem[] = [];
   const foreign: PodProblem[] = [];
+  const memberIn = (pod: Pod, id: string, port: number) => ({
+    pod,
+    member: { id, host: hostIn(pod, dialect)!, port, kinds: kindsIn(pod) },
+  });
   for (const pod of pods.filter(({ isRunning }) => isRunning)) {
     const [id, port, theirs = dialect] = [memberIdIn(pod), portIn(pod), dialectIn(pod)];
     if (theirs.name !== dialect.name) foreign.push(foreignPod(pod, theirs, dialect));
@@ -44,9 +48,9 @@ export function listingOf(pods: readonly Pod[], dialect: ClusterDialect): Listin
     else if (port === undefined) incomplete.push(incompletePod(pod, 'no valid port', dialect));
     else if (pod.annotations === undefined && dialect.kubernetes.stopsAtIncompletePod)
       incomplete.push(incompletePod(pod, 'no annotation kinds', dialect));
-    else if (!isReady(pod)) notReady.push(pod);
+    else if (!isReady(pod)) notReady.push(memberIn(pod, id, port));
     else if (members.has(id)) incomplete.push(incompletePod(pod, `the same member-id as pod ${members.get(id)!.pod.name}`, dialect));
-    else members.set(id, { pod, member: { id, host: hostIn(pod, dialect)!, port, kinds: kindsIn(pod) } });
+    else members.set(id, memberIn(pod, id, port));
   }
   const stranded = [...members.values()].flatMap(({ pod }) => (pod.lostNode === undefined ? [] : strandedPod(pod)));
   return { members: [...members.values()], notReady, incomplete, foreign, stranded };

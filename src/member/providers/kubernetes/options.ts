@@ -29,10 +29,24 @@ export interface KubernetesOptions {
    * @default 5000
    */
   readonly requestTimeoutMs?: number;
+  /**
+   * How long a C# member that was not ready must be ready again before this process joins again to list it, in ms. A member that the others
+   * have blocked removes its labels within 6 s.
+   * @default 15000
+   */
+  readonly returnMs?: number;
 }
 
-export type KubernetesSettings = KubernetesOptions & Required<Pick<KubernetesOptions, 'serviceAccount' | 'watchMs' | 'requestTimeoutMs'>>;
+type Defaulted = 'serviceAccount' | 'watchMs' | 'requestTimeoutMs' | 'returnMs';
+
+export type KubernetesSettings = KubernetesOptions & Required<Pick<KubernetesOptions, Defaulted>>;
 
 export function settingsOf(options: KubernetesOptions): KubernetesSettings {
-  return { serviceAccount: '/var/run/secrets/kubernetes.io/serviceaccount', watchMs: 30_000, requestTimeoutMs: 5000, ...options };
+  return {
+    serviceAccount: '/var/run/secrets/kubernetes.io/serviceaccount',
+    watchMs: 30_000,
+    requestTimeoutMs: 5000,
+    returnMs: 15_000,
+    ...options,
+  };
 }

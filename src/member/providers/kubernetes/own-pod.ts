@@ -6,6 +6,7 @@ import { reachable } from '../reachable.ts';
 import { checkHost, clusterIn, memberIdIn, portIn, registration, removal } from './labels.ts';
 import { describeNotReady, isReady, type Pod } from './pod.ts';
 import type { PodApi } from './pod-api.ts';
+import type { PodEnvironment } from './pod-environment.ts';
 
 /**
  * Pause between the removal of the labels of a former process and our own labels, in ms. If C# saw both in one change, it would block the
@@ -93,6 +94,13 @@ export class OwnPod {
     await checkOwnPod(pod, this.#self, this.#dialect);
     return pod;
   }
+}
+
+/** @throws CONFIG_INVALID if the members watch a namespace other than that of this pod */
+export function checkNamespace({ namespace, ownNamespace }: PodEnvironment): void {
+  if (namespace === ownNamespace) return;
+  const cause = `a member must run in the namespace of its cluster, ${namespace}, but this pod runs in ${ownNamespace}`;
+  throw new ProtogateError('CONFIG_INVALID', `${cause}: run it in ${namespace}, or use the role client`);
 }
 
 /**

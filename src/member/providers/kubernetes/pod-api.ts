@@ -150,12 +150,13 @@ export class PodApi {
     // An admission webhook also refuses with 403, but with its own text.
     const user = statusCode === 403 ? /User "(.*?)" cannot /.exec(message)?.[1] : undefined;
     if (user !== undefined) {
+      const role = verb === 'patch' ? 'protogate-member' : 'protogate-client or protogate-member';
       const account = user.replace(/^system:serviceaccount:(.*):/, 'service account $1/');
-      return `${account} cannot ${verb} pods in namespace ${namespace}: bind it to a Role that has the verb ${verb} for pods (docs/kubernetes.md)`;
+      return `${account} cannot ${verb} pods in namespace ${namespace}: bind it to a Role that has the verb ${verb} for pods, such as ${role} (docs/kubernetes.md)`;
     }
     if (statusCode === 401) return `the API server at ${url} does not accept the service account token: check that this pod still exists`;
     if (statusCode === 404 && (verb === 'get' || verb === 'patch'))
-      return `pod ${pod} does not exist in namespace ${namespace}: set the variable POD_NAME from metadata.name. A member must run in the namespace of its cluster`;
+      return `pod ${pod} does not exist in namespace ${namespace}: set the variable POD_NAME from metadata.name`;
     return `cannot ${verb} pods at ${url}: ${statusCode === 0 ? message : `status ${statusCode}, ${message}`}`;
   }
 }

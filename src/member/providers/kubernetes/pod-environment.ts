@@ -11,7 +11,10 @@ import type { KubernetesSettings } from './options.ts';
 export interface PodEnvironment {
   /** Address of the API server, without a slash at the end. */
   readonly url: string;
+  /** Namespace of the members. */
   readonly namespace: string;
+  /** Namespace of the pod of this process. */
+  readonly ownNamespace: string;
   /** Name of the pod of this process. */
   readonly pod: string;
   /** Reads the files again, because Kubernetes replaces the token, usually every hour. @throws PROVIDER_FAILED */
@@ -26,9 +29,11 @@ export async function readPodEnvironment(settings: KubernetesSettings): Promise<
   const problemOf = (error: unknown) => `cannot read the service account token in ${settings.serviceAccount} (${toError(error).message})`;
   try {
     await readCredentials();
+    const ownNamespace = (await read('namespace')).trim();
     return {
       url,
-      namespace: settings.namespace ?? (await read('namespace')).trim(),
+      namespace: settings.namespace ?? ownNamespace,
+      ownNamespace,
       pod: settings.pod ?? (process.env['POD_NAME'] || hostname()),
       credentials: () =>
         readCredentials().catch((error) => {

@@ -1,19 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { orAborted, within } from '../../../common/time-limit.ts';
-import type { Member } from '../../cluster/member.ts';
+import { orAborted, within, withTimeLimit } from '../../../common/time-limit.ts';
+import { addressOf, type Member } from '../../cluster/member.ts';
 import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
 import { checkKinds, clusterNameProblem, hasSecondId } from './labels.ts';
-import { checkDialect, describeEmptyCluster, type Listing, listingOf } from './listing.ts';
+import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMember } from './listing.ts';
 import type { KubernetesSettings } from './options.ts';
-import { OwnPod } from './own-pod.ts';
+import { checkNamespace, OwnPod } from './own-pod.ts';
 import type { Pod } from './pod.ts';
 import { KubernetesFailure, PodApi } from './pod-api.ts';
 import { PodWatch } from './pod-watch.ts';
+import { ReturnedMembers } from './returned-members.ts';
 import { SystemIds } from './system-ids.ts';
 
 const DEREGISTER_ATTEMPTS = 3;
@@ -26,7 +27,9 @@ export class KubernetesProvider implements ClusterProvider {
   readonly #settings: KubernetesSettings;
   readonly #dialect: ClusterDialect;
   readonly #logger: Logger;
+  readonly #context: ProviderContext;
   readonly #systemIds: SystemIds | undefined;
+  readonly #returned: ReturnedMembers;
   /** Aborted when this member must not register any more: it was lost, deregistered or closed. */
   readonly #ended = new AbortController();
   readonly #closed = new AbortController();
@@ -42,11 +45,14 @@ export class KubernetesProvider implements ClusterProvider {
   #loggedProblems: ReadonlySet<string> = new Set();
   #deregistration: Promise<void> | undefined;
 
-  constructor(settings: KubernetesSettings, { dialect, logger, identify }: ProviderContext & { readonly dialect: ClusterDialect }) {
+  constructor(settings: KubernetesSettings, context: ProviderContext & { readonly dialect: ClusterDialect }) {
+    const { dialect, logger, identify } = context;
+    this.#context = context;
     this.#settings = settings;
     this.#dialect = dialect;
     this.#logger = logger;
     this.#systemIds = identify && new SystemIds(identify, () => this.#publish());
+    this.#returned = new ReturnedMembers(settings.returnMs, (member) => void this.#onReturned(member));
   }
 
   /** Retries while the API server does not respond, until `signal` aborts. Rejects immediately if it refuses a request. */
@@ -55,6 +61,7 @@ export class KubernetesProvider implements ClusterProvider {
     const stop = this.#begin(start, signal);
     checkKinds(self.kinds, this.#dialect);
     const api = await PodApi.open(this.#settings);
+    checkNamespace(api.environment);
     const ownPod = new OwnPod(api, cluster, self, this.#dialect);
     this.#ownPod = ownPod;
     const pod = await this.#retry(start, stop, async () => {
@@ -92,6 +99,7 @@ export class KubernetesProvider implements ClusterProvider {
     this.#ended.abort();
     this.#closed.abort();
     this.#systemIds?.close();
+    this.#returned.close();
     await Promise.all([this.#watch?.close(), this.#deregistration]);
   }
 
@@ -131,9 +139,7 @@ export class KubernetesProvider implements ClusterProvider {
     const { pods, version } = await api.list(cluster, signal);
     await api.tryWatch(cluster, version, signal);
     signal.throwIfAborted();
-    const listing = this.#read(pods);
-    checkDialect(cluster, listing);
-    return listing;
+    return this.#read(pods, (listing) => checkDialect(cluster, listing));
   }
 
   /** Checks that this member does not harm the other members, before they can see it. */
@@ -167,7 +173,7 @@ export class KubernetesProvider implements ClusterProvider {
     if (signal.aborted) throw abortedStart(reason);
     this.#watch = new PodWatch({
       ...{ api, cluster: start.cluster, logger: this.#logger },
-      onPods: (pods, isList) => this.#onPods(start, pods, isList),
+      onPods: (pods, isList) => this.#onPods(pods, isList),
       onError: (error) => {
         reason = error;
         if (this.#published === undefined) start.onRetry?.(error.message);
@@ -184,21 +190,38 @@ export class KubernetesProvider implements ClusterProvider {
     if (this.#ownPod === undefined) start.onRetry?.(hint);
   }
 
-  #onPods(start: ClientStart, pods: ReadonlyMap<string, Pod>, isList: boolean): void {
+  #onPods(pods: ReadonlyMap<string, Pod>, isList: boolean): void {
     if (this.#closed.signal.aborted) return;
     const loss = this.#ownPod?.observe(pods.get(this.#ownPod.name), isList);
     this.#listing = this.#read([...pods.values()]);
-    if (loss !== undefined && !this.#ended.signal.aborted) {
-      this.#ended.abort();
-      start.onSelfLost(loss);
-    }
+    if (this.#dialect.kubernetes.survivesNotReady) this.#returned.update(this.#listing);
+    if (loss !== undefined) this.#onLost(loss);
     this.#publish();
   }
 
+  #onLost(reason: string): void {
+    if (this.#ended.signal.aborted) return;
+    this.#ended.abort();
+    this.#start?.onSelfLost(reason);
+  }
+
+  /** A removed member never returns to the same member list. So this process joins again, with a new list. Never rejects. */
+  async #onReturned({ pod, member }: PodMember): Promise<void> {
+    const { identify, hasDeparted } = this.#context;
+    if (identify === undefined || !hasDeparted?.(member.id)) return;
+    // A silent watch does not show that the member has removed its labels.
+    await this.#watch?.refresh();
+    if (!this.#listing?.members.some((each) => each.member.id === member.id)) return;
+    const handshake = withTimeLimit(this.#settings.requestTimeoutMs, this.#ended.signal, (signal) => identify(addressOf(member), signal));
+    if ((await handshake.catch(() => undefined))?.id === member.id)
+      this.#onLost(`pod ${pod.name} was not ready, and its member is running again: only a new member list can contain it`);
+  }
+
   /** Reads the other pods, asks new Go members for their ids, and logs each new problem. */
-  #read(pods: readonly Pod[]): Listing {
+  #read(pods: readonly Pod[], check?: (listing: Listing) => void): Listing {
     const others = pods.filter(({ name }) => name !== this.#ownPod?.name);
     const listing = listingOf(others, this.#dialect);
+    check?.(listing);
     this.#systemIds?.update(listing.members.filter(({ pod }) => hasSecondId(pod, this.#dialect)));
     const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
     for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) this.#logger.error({ pod: pod.name }, text);

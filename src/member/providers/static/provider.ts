@@ -86,7 +86,11 @@ export class FixedProvider implements ClusterProvider {
   #probing: Promise<void> | undefined;
 
   /** @param formsCluster false for Kotlin nodes: they have no topics, and a removed node can return under its id */
-  constructor(options: FixedOptions, { identify, standingOf, logger }: Required<Omit<ProviderContext, 'dialect'>>, formsCluster: boolean) {
+  constructor(
+    options: FixedOptions,
+    { identify, standingOf, logger }: Required<Pick<ProviderContext, 'logger' | 'identify' | 'standingOf'>>,
+    formsCluster: boolean,
+  ) {
     this.#formsCluster = formsCluster;
     const { members, ...settings } = options;
     this.#addresses = members.map((entry) => parseAddress(entry, formsCluster));
