@@ -36,8 +36,20 @@ export function skipWithoutMembers(dialect: Dialect): string | false {
   return extract('go-s-kubernetes') ?? false;
 }
 
-export function startMember(dialect: Dialect, namespace: TestNamespace, pod: TestPod, lookup = 'identity'): Promise<PodProcess> {
-  return dialect === 'csharp' ? startCsharp(namespace, pod, lookup) : startGo(namespace, pod);
+export interface MemberOptions {
+  /** For C#. */
+  readonly lookup?: string | undefined;
+  /** For Go. */
+  readonly port?: number;
+}
+
+export async function startMember(
+  dialect: Dialect,
+  namespace: TestNamespace,
+  pod: TestPod,
+  { lookup = 'identity', port }: MemberOptions = {},
+): Promise<PodProcess> {
+  return dialect === 'csharp' ? startCsharp(namespace, pod, lookup) : startGo(namespace, pod, port ?? (await freePort()));
 }
 
 async function startCsharp(namespace: TestNamespace, pod: TestPod, lookup: string): Promise<PodProcess> {
@@ -64,10 +76,9 @@ const IN_POD = `hostname "$1" && mount -t tmpfs none /run && mkdir -p /run/secre
   ln -s "$2" /run/secrets/kubernetes.io/serviceaccount && shift 2 && exec "$@"`;
 
 /** The program calls `TsEcho` for each line of its input, one after the other, and leaves at an empty line. */
-async function startGo(namespace: TestNamespace, pod: TestPod): Promise<PodProcess> {
+async function startGo(namespace: TestNamespace, pod: TestPod, port: number): Promise<PodProcess> {
   const { url, serviceAccount } = namespace.optionsOf(pod);
   const { hostname, port: apiPort } = new URL(url);
-  const port = await freePort();
   const args = [...UNSHARE, 'sh', '-c', IN_POD, 'sh', pod.name, serviceAccount, find('go-s-kubernetes')!, pod.ip, `${port}`, CLUSTER];
   const process = await ManagedProcess.start('unshare', args, {
     env: { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: apiPort },
@@ -81,7 +92,7 @@ async function startGo(namespace: TestNamespace, pod: TestPod): Promise<PodProce
   void process.exited.then(() => {
     for (const resolve of waiting.splice(0)) resolve('the process has ended');
   });
-  await eventually(async () => `${Object.keys((await pod.metadata()).labels)}`.includes('member-id'), { timeoutMs: 60_000 });
+  await eventually(() => process.log.some((line) => line.includes('Pod watcher started')), { timeoutMs: 60_000 });
   return {
     ...{ pod, address: `${pod.ip}:${port}`, process },
     members: async () => Array.from(topology.matchAll(/host:"(.*?)"\s+port:(\d+)/g), ([, host, port]) => `${host}:${port}`).sort(),

@@ -132,6 +132,12 @@ export class TestPod {
     return this.#setStatus(true, { status: 'False', reason });
   }
 
+  /** Like the pod of a job that has finished. */
+  async end(): Promise<void> {
+    await this.setReady(false);
+    await send(this.#server, 'PATCH', `${this.#path}/status`, { status: { phase: 'Succeeded' } });
+  }
+
   async delete(): Promise<void> {
     await send(this.#server, 'DELETE', `${this.#path}?gracePeriodSeconds=0`);
   }

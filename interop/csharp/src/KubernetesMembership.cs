@@ -121,8 +121,9 @@ sealed class KubernetesMembership : IClusterProvider
     void Publish(IEnumerable<JsonNode> pods) => _cluster.MemberList.UpdateClusterTopology((
         from pod in pods
         let status = pod["status"]!
-        where (string?)status["phase"] == "Running" && status["podIP"] != null && status["containerStatuses"] != null
+        where status["containerStatuses"] != null
         let member = AsMember(pod)
+        where (string?)status["phase"] == "Running" && status["podIP"] != null
         where member.Id == _cluster.System.Id || status["containerStatuses"]!.AsArray().All(c => (bool)c!["ready"]!)
         select member).ToArray());
 
@@ -132,7 +133,7 @@ sealed class KubernetesMembership : IClusterProvider
         var member = new Member
         {
             Id = (string)labels[Prefix + "member-id"]!,
-            Host = (string)pod["status"]!["podIP"]!,
+            Host = (string?)pod["status"]!["podIP"] ?? "",
             Port = int.Parse((string)labels[Prefix + "port"]!),
         };
         member.Kinds.AddRange(((string?)annotations[Prefix + "kinds"] ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries));

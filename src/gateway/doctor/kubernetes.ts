@@ -174,6 +174,7 @@ function checkProbe({ name, readinessProbe: probe }: Container, { config: { http
 async function checkMembers({ api, dialect, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
   const contacts = (await subject.contacts()).filter((contact) => contact.membership === membership);
   const running = new Map(contacts.map(({ address, id }) => [address, id]));
+  if (subject.isRunning) running.set(membership.cluster.address, membership.cluster.memberId);
   const replaced = listing.members.flatMap(({ pod, member }): readonly Finding[] => {
     const peer = addressOf(member);
     const id = running.get(peer);

@@ -161,9 +161,11 @@ async function checkBlocked({ membership: { cluster, dialect }, config, contacts
   const running = contacts.filter(({ id, failure }) => id !== undefined && failure === undefined);
   const findings = running.map(async ({ id, listedId, address }, i): Promise<readonly Finding[]> => {
     const others = [...running.slice(i + 1), ...running.slice(0, i)].slice(0, MAX_ASKED).map((other) => other.address);
-    // Go members on Kubernetes block the id in the label (kubernetes.md §5).
-    const memberId = (isOnKubernetes ? listedId : id) as string;
-    const hasBlocked = (other: string) => cluster.remote.hasBlocked(other, { memberId, address }, signal).catch(() => false);
+    // Go members on Kubernetes block the id in the label (kubernetes.md §5). A gateway has only one id, which blocked members block too.
+    const hasTwoIds = isOnKubernetes && dialect.kubernetes.hasSecondId;
+    if (hasTwoIds && id === listedId) return [];
+    const member = { memberId: (hasTwoIds ? listedId : id) as string, address };
+    const hasBlocked = async (other: string) => (await cluster.remote.identifyAs(other, member, signal).catch(() => undefined))?.blocked;
     const [itself, ...replies] = await Promise.all([address, ...others].map(hasBlocked));
     const blockers = others.filter((_, index) => replies[index]);
     if (!itself && blockers.length === 0) return [];

@@ -11,7 +11,7 @@ import type { Headers } from '../actor/envelope.ts';
 import type { PID } from '../actor/pid.ts';
 import type { RootContext } from '../actor/root-context.ts';
 import { type Dialect, dialects, isClusterDialect, type LookupName, type LookupResult, type PeekResult } from '../dialects/index.ts';
-import { BlockedByPeer, PeerBlockList } from '../remote/events.ts';
+import { BlockedByPeer, PeerBlockedItself } from '../remote/events.ts';
 import { Remote } from '../remote/remote.ts';
 import { PARTS } from './actor-parts.ts';
 import { checkAdvertisedAddress } from './advertised-address.ts';
@@ -148,7 +148,7 @@ export class Cluster {
       if (this.#members.byAddress(address)?.id === memberId) this.#evict(`${memberId} has blocked this member`);
       else this.remote.reportMalformed(address, 'the block list of a node that is not a member');
     });
-    this.system.eventStream.subscribe(PeerBlockList, ({ memberId, blocked }) => this.#members.readBlockList(memberId, blocked));
+    this.system.eventStream.subscribe(PeerBlockedItself, ({ memberId }) => this.#members.departBlocked(memberId));
     const { random = Math.random, gossipIntervalMs = 300 } = options;
     const parts = { system: this.system, remote: this.remote, members: this.#members, logger: this.#logger, random };
     if (isClusterDialect(dialect)) {
@@ -179,7 +179,7 @@ export class Cluster {
       init: ({ identity, kind, self }) => ({ identity, kind, self, cluster: this, [PARTS]: undefined }),
       suspension: this.#suspension,
       onExcluded: (reason) => this.#evict(reason),
-      onUnreachable: (reason) => this.#onUnreachable(reason),
+      onUnreachable: (reason) => void this.#onUnreachable(reason),
     });
   }
 
@@ -466,7 +466,10 @@ export class Cluster {
     const provider = this.#options.provider({
       dialect: this.dialect,
       logger: this.#logger,
-      identify: (address, abort) => this.remote.identify(address, abort),
+      identify: (address, abort, member) =>
+        member === undefined
+          ? this.remote.identify(address, abort)
+          : this.remote.identifyAs(address, { memberId: member.id, address: addressOf(member) }, abort),
       standingOf: (member) => this.#hosting?.coordination?.gossip.standingOf(member) ?? 'mutual',
       hasDeparted: (memberId) => this.#members.hasDeparted(memberId),
     });
@@ -486,7 +489,6 @@ export class Cluster {
     }
     const examine = async (others: readonly Member[], abort?: AbortSignal) => {
       await this.#options.checkMembers?.(others, abort);
-      this.#members.expect(others);
       this.#connections.expect(others);
       await this.#hosting?.checkMembers(others, abort);
     };
@@ -516,9 +518,9 @@ export class Cluster {
   }
 
   /** This member and another one cannot connect to each other. */
-  #onUnreachable(reason: string): void {
+  async #onUnreachable(reason: string): Promise<void> {
     // The other one may have crashed. The check is repeated later.
-    if (this.#registration?.isReliable === false) return;
+    if ((await this.#registration?.isReliable()) === false) return;
     this.#evict(reason);
     // Leave now, because the registration still exists and would prevent new activations on other members. In all other cases of eviction,
     // the registration is already lost.

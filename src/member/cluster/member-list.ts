@@ -25,7 +25,6 @@ export class MemberList {
   readonly #deps: MemberListDeps;
   readonly #departed = new Set<string>();
   #provided: readonly Member[] = [];
-  #expected: readonly Member[] = [];
   #topology: ClusterTopology = EMPTY_TOPOLOGY;
   #byId = new Map<string, Member>();
   #byAddress = new Map<string, Member>();
@@ -66,15 +65,9 @@ export class MemberList {
     return this.#departed.has(id);
   }
 
-  /** Call it before the registration. These members can send their block lists before the first `update`. */
-  expect(members: readonly Member[]): void {
-    this.#expected = members;
-  }
-
   /** Processes the complete member list of the provider. */
   update(provided: readonly Member[]): void {
     this.#provided = provided;
-    this.#expected = [];
     this.#apply();
   }
 
@@ -91,15 +84,6 @@ export class MemberList {
     if (this.#departed.has(memberId)) return;
     this.#deps.logger.warn({ memberId }, 'a member was blocked by others and hosts nothing: restart it');
     this.depart(memberId, 'blocked by others');
-  }
-
-  /**
-   * Removes a member that has blocked itself. All other ids in its block list are ignored, because newer Go blocks every member that ever
-   * left, and sometimes healthy members (go-s.md §8.10).
-   */
-  readBlockList(memberId: string, blocked: readonly string[]): void {
-    const listedId = (this.byId(memberId) ?? this.#expected.find(({ id }) => id === memberId))?.listedId;
-    if (blocked.some((id) => id === memberId || id === listedId)) this.departBlocked(memberId);
   }
 
   #apply(): void {

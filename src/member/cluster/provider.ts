@@ -60,13 +60,14 @@ export interface ClusterProvider {
    */
   startClient?(start: ClientStart, signal?: AbortSignal): Promise<void>;
   /**
-   * False while the list may contain members that have ended, because the provider cannot read it.
+   * False while the list may contain members that have ended, for example because the provider cannot read it. It is read after
+   * `checkRegistration`.
    * @default true
    */
   readonly isReliable?: boolean;
   /**
    * Reads the member list, and calls `onSelfLost` before it resolves if this member is no longer registered. Called after this process did not
-   * run for a while. Never rejects.
+   * run for a while, and before it leaves because it cannot reach a member. Never rejects.
    * @default messages are handled without a check
    */
   checkRegistration?(): Promise<void>;
@@ -85,8 +86,11 @@ export interface NodeIdentity {
   readonly blocked?: boolean;
 }
 
-/** Performs a handshake with the node at an address. Rejects if the node does not reply or `signal` aborts. */
-export type Identify = (address: string, signal: AbortSignal) => Promise<NodeIdentity>;
+/**
+ * Performs a handshake with the node at an address. Rejects if the node does not reply or `signal` aborts.
+ * @param member the handshake has its id instead of ours, so `blocked` is about this member
+ */
+export type Identify = (address: string, signal: AbortSignal, member?: Member) => Promise<NodeIdentity>;
 
 /** The parts of a membership that its provider needs. */
 export interface ProviderContext {

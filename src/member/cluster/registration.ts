@@ -73,8 +73,9 @@ export class Registration {
     this.#reject(reason);
   }
 
-  /** See `ClusterProvider.isReliable`. */
-  get isReliable(): boolean {
+  /** See `ClusterProvider.isReliable`. Reads the list first, because a watch does not show that its server is frozen. */
+  async isReliable(): Promise<boolean> {
+    await this.check().catch(() => {});
     return this.#deps.provider.isReliable ?? true;
   }
 

@@ -174,10 +174,8 @@ export interface KubernetesDialect {
   readonly hasHostLabels: boolean;
   /** The id in the label is not the id in handshakes and gossip (kubernetes.md §5). */
   readonly hasSecondId: boolean;
-  /** Members see no changes while one running pod of the cluster has incomplete labels (kubernetes.md §3). */
+  /** Members see no changes while one pod of the cluster has incomplete labels (kubernetes.md §3). */
   readonly stopsAtIncompletePod: boolean;
-  /** A member whose pod was not ready continues unless a different member blocks it. Then it removes its labels (kubernetes.md §4). */
-  readonly survivesNotReady: boolean;
 }
 
 /** The constants, codecs and hashes of one generation of Proto.Actor nodes. The behavior is in `src/member/cluster`. */

@@ -47,13 +47,11 @@ export class BlockedByPeer {
   }
 }
 
-/** A member has sent its block list. If the list contains the member itself, the others have evicted it (go-s.md §8 rule 11). */
-export class PeerBlockList {
+/** A peer has its own id on its block list: the other members have evicted it (go-s.md §8 rule 11). */
+export class PeerBlockedItself {
   readonly memberId: string;
-  readonly blocked: readonly string[];
-  constructor(memberId: string, blocked: readonly string[]) {
+  constructor(memberId: string) {
     this.memberId = memberId;
-    this.blocked = blocked;
   }
 }
 

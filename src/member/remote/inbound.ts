@@ -12,9 +12,6 @@ import { type IncomingHandlers, type IncomingStream, Status } from './transport.
 /** Maximum number of warnings in 10 s, about all peers together. */
 const MAX_WARNINGS = 100;
 
-/** The memory of an id in a block list, without its characters. */
-const BLOCKED_ID_BYTES = 32;
-
 export interface InboundDeps {
   readonly memberId: string;
   readonly delivery: Delivery;
@@ -26,8 +23,8 @@ export interface InboundDeps {
   readonly handshakeTimeoutMs: number;
   /** Called when the block list of a peer contains this node. */
   onBlocked(caller: Caller): void;
-  /** Called when a member has sent a block list that is not empty. */
-  onBlockList(caller: Caller, blocked: readonly string[]): void;
+  /** Called when the block list of a member contains the member itself. */
+  onSelfBlocked(caller: Caller): void;
   /** Called when the peer with this address has connected. */
   onConnected(address: string): void;
   /** Reports the wire form of a peer. Called for every batch. */
@@ -136,13 +133,14 @@ export class Inbound implements InboundStreams {
       stream.end({ code: Status.UNAVAILABLE, details: 'shutting down' });
       return;
     }
-    const { memberId, peers, onForm, onBlocked, onBlockList, onConnected } = this.#deps;
+    const { memberId, peers, onForm, onBlocked, onSelfBlocked, onConnected } = this.#deps;
     if (blockList.length > 0 && caller.isKnown) onForm(caller.memberId, caller.address, 'S');
     stream.write(encodeConnectResponse(memberId));
     onConnected(caller.address);
+    // All other ids in the block list are ignored, because newer Go blocks every member that ever left, and sometimes healthy members (go-s.md
+    // §8.10).
     if (blockList.includes(memberId)) onBlocked(caller);
-    const bytes = blockList.reduce((sum, id) => sum + BLOCKED_ID_BYTES + 2 * id.length, 0);
-    if (bytes > 0) peers.whenKnown(caller, bytes, () => onBlockList(caller, blockList));
+    if (blockList.includes(caller.memberId)) peers.whenKnown(caller, 0, () => onSelfBlocked(caller));
   }
 
   #acceptClient(stream: IncomingStream, memberId: string): ClientEndpoint | undefined {

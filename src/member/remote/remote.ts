@@ -16,7 +16,7 @@ import { Delivery } from './delivery.ts';
 import { Diagnostics } from './diagnostics.ts';
 import { Endpoint } from './endpoint.ts';
 import { Endpoints } from './endpoints.ts';
-import { BlockedByPeer, PeerBlockList } from './events.ts';
+import { BlockedByPeer, PeerBlockedItself } from './events.ts';
 import { GrpcTransport, type GrpcTransportOptions, MAX_RECEIVE_BYTES } from './grpc-transport.ts';
 import { type PeerTraits, PLAIN_PEERS, WireGuard } from './guard.ts';
 import { identify, identifyClassic } from './identify.ts';
@@ -220,7 +220,7 @@ export class Remote {
             if (caller.isKnown) onBlocked(caller.memberId, caller.address);
             else if (peers.claimsMembership(caller)) this.#blockChecks.check(caller.address);
           },
-          onBlockList: ({ memberId }, blocked) => eventStream.publish(new PeerBlockList(memberId, blocked)),
+          onSelfBlocked: ({ memberId }) => eventStream.publish(new PeerBlockedItself(memberId)),
           onConnected: (address) => endpoints.markReachable(address),
           onForm: (memberId, address, form) => endpoints.setForm(memberId, address, form),
         });
@@ -310,15 +310,16 @@ export class Remote {
   }
 
   /**
-   * Whether the node at an address has blocked a member. Nodes tell this only to the member itself, so the handshake contains its id.
+   * Like `identify`, but tells whether the node has blocked a different member. Nodes tell this only to the member itself, so the handshake
+   * contains its id.
    * @throws UNREACHABLE, or the signal's reason
    */
-  async hasBlocked(
+  identifyAs(
     address: string,
     member: { readonly memberId: string; readonly address: string },
     signal?: AbortSignal,
-  ): Promise<boolean> {
-    return (await identify(this.#transport, address, member, signal)).blocked;
+  ): Promise<{ readonly id: string; readonly blocked: boolean }> {
+    return identify(this.#transport, address, member, signal);
   }
 
   /**

@@ -2,17 +2,21 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { chooseSome } from '../../chosen.ts';
 import type { ApiServer, Json } from '../../kubernetes/api-server.ts';
 import { type Dialect, type PodGateway, type PodProcess, skipWithoutMembers, startGateway, startMember } from '../../kubernetes/members.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
 import { startApiServer } from '../../kubernetes/start-api-server.ts';
 import { Load } from './load.ts';
 
+const LOOKUPS = ['identity', 'activator'] as const;
 const LONG = { timeoutMs: 90_000 };
 
 /** Three real members, two gateways that host a kind, and one gateway that is a client. Each test continues with the pods of the one before. */
-export function kubernetesTests(dialect: Dialect): void {
-  describe(`${dialect} members on Kubernetes`, { skip: skipWithoutMembers(dialect) }, () => {
+export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[number]): void {
+  describe(`${dialect} members on Kubernetes ${lookup ?? ''}`, {
+    skip: skipWithoutMembers(dialect) || chooseSome(1, LOOKUPS)(lookup),
+  }, () => {
     let server: ApiServer;
     let namespace: TestNamespace;
     let members: PodProcess[];
@@ -28,7 +32,7 @@ export function kubernetesTests(dialect: Dialect): void {
       await process.pod.setReady(true);
       return process;
     }
-    const newMember = () => inNewPod((pod) => startMember(dialect, namespace, pod));
+    const newMember = () => inNewPod((pod) => startMember(dialect, namespace, pod, { lookup }));
     const newGateway = (role: 'member' | 'client' = 'member') => inNewPod((pod) => startGateway(dialect, namespace, pod, role));
     const everyone = () => [...members, ...gateways, client];
     const listedIds = async (gateway: PodGateway) => (await gateway.get('/v1/members')).map(({ id }: Json) => id).sort();
@@ -149,6 +153,11 @@ export function kubernetesTests(dialect: Dialect): void {
       const blocked = members.pop()!;
       await blocked.pod.setReady(false);
       await untilListed();
+      if (dialect === 'go') {
+        // A restarted Go member announces its blocked id again, but does not know that it is blocked.
+        await blocked.process.kill();
+        started.push(await startMember(dialect, namespace, blocked.pod, { port: Number(blocked.address.split(':')[1]) }));
+      }
       await blocked.pod.setReady(true);
       // A C# member removes its labels when it is blocked. A Go member keeps them, and looks like any other.
       if (dialect === 'go')
@@ -159,7 +168,7 @@ export function kubernetesTests(dialect: Dialect): void {
         }, LONG);
       else await eventually(async () => (await blocked.pod.metadata()).annotations === undefined, LONG);
       const [laterClient, laterMember] = await Promise.all([newGateway('client'), newGateway()]);
-      assert.ok(!(await laterMember.members()).includes(blocked.address));
+      for (const later of [laterClient, laterMember]) assert.ok(!(await later.members()).includes(blocked.address));
       gateways.push(laterMember);
       await untilListed([laterClient, ...everyone()]);
       await callFromEveryone('without');

@@ -121,23 +121,4 @@ describe('members with two ids', () => {
       assert.deepEqual(idsIn(list), ['system']);
     }
   });
-
-  it('are never listed if their block list arrives before the first list', () => {
-    const { list } = listOf(go);
-    list.expect([listedAs('label', 'system')]);
-    list.readBlockList('system', ['label']);
-    list.update([listedAs('label', 'system')]);
-    assert.deepEqual(idsIn(list), []);
-  });
-
-  it('leave if their block list has one of their own ids', () => {
-    for (const id of ['label', 'system']) {
-      const { list } = listOf(go);
-      list.update([listedAs('label', 'system'), member('other', 2)]);
-      list.readBlockList('system', ['other']);
-      assert.deepEqual(idsIn(list), ['other', 'system']);
-      list.readBlockList('system', [id]);
-      assert.deepEqual(idsIn(list), ['other']);
-    }
-  });
 });

@@ -30,6 +30,10 @@ const RESPONSES: Readonly<Record<string, (response: ServerResponse, token: strin
   'status 502 that quotes the token': (response, token) => response.writeHead(502).end(`Authorization: Bearer ${token}`),
   'text that quotes the token': (response, token) => response.end(`x${token}`),
   'JSON that is not a list': (response) => response.end('{"metadata":{}}\n'),
+  'a pod with an invalid address': (response) => {
+    const pod = { metadata: { name: 'x', namespace: 'x' }, status: { podIP: { toString: 1 } } };
+    response.end(JSON.stringify({ type: 'ADDED', object: pod, metadata: {}, items: [pod] }));
+  },
   null: (response) => response.end('null\n'),
   'an expired version': (response) => response.end(event('ERROR', { kind: 'Status', code: 410, message: 'too old resource version' })),
   'a bookmark': (response) => response.end(event('BOOKMARK', { metadata: { resourceVersion: '1' } })),
@@ -130,10 +134,12 @@ describe('a member', { concurrency: true }, () => {
     assert.deepEqual(node.ids, [node.self.id]);
   });
 
-  it('leaves although the server is frozen', async (t) => {
+  it('does not rely on its list while the server is frozen, and can leave', async (t) => {
     const { server, nodes } = await setUp(t);
-    const node = await nodes.member(FAST);
+    const node = await nodes.member();
     server.freeze();
+    await node.provider.checkRegistration!();
+    assert.equal(node.provider.isReliable, false);
     await node.leave();
     assert.equal(node.log.count(/^warn: could not remove the labels/), 1);
   });

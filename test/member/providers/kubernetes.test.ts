@@ -5,6 +5,7 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import type { Member } from '../../../src/member/cluster/member.ts';
+import type { Identify } from '../../../src/member/cluster/provider.ts';
 import { csharp, go } from '../../../src/member/dialects/index.ts';
 import type { ApiServer } from '../../kubernetes/api-server.ts';
 import { MEMBER_VERBS, prefixed, type TestPod } from '../../kubernetes/namespace.ts';
@@ -110,6 +111,11 @@ describe('the member list', { concurrency: true }, () => {
 
   for (const [fault, create] of Object.entries<(nodes: PodNodes) => Promise<TestPod>>({
     'no member-id': (nodes) => nodes.namespace.pod({ labels: { cluster: 'shop' }, isReady: false }),
+    'incomplete labels': async (nodes) => {
+      const pod = await nodes.namespace.pod({ labels: { cluster: 'shop' } });
+      await pod.end();
+      return pod;
+    },
     'no valid port': (nodes) => nodes.csharpPod('x', { labels: { port: 'http' } }),
     'no annotation kinds': (nodes) => nodes.namespace.pod({ labels: { cluster: 'shop', port: '1', 'member-id': 'x' } }),
     'the same member-id': (nodes) => nodes.csharpPod('a'),
@@ -130,19 +136,31 @@ describe('the member list', { concurrency: true }, () => {
       assert.equal(client.log.count(new RegExp(`^error: ${problem.source}`)), 1);
     });
 
-  it('keeps the member of a lost node, logs how to remove it, and does not examine it', async (t) => {
+  it('of a client lacks a former process at its own address', async (t) => {
+    const nodes = await setUp(t);
+    const client = await nodes.node();
+    await nodes.csharpPod('former', { labels: { port: `${client.port}` } });
+    await client.joinAsClient();
+    assert.deepEqual(client.lists, [[]]);
+  });
+
+  it('keeps the member of a lost node, logs how to remove it, and examines it only if it accepts connections', async (t) => {
     const nodes = await setUp(t);
     const [stranded, gated] = [await nodes.csharpPod('a'), await nodes.csharpPod('b')];
-    await stranded.failConditionReady();
+    const running = await nodes.member();
+    for (const pod of [stranded, running.pod]) await pod.failConditionReady();
     await gated.failConditionReady('ReadinessGatesNotReady');
     const node = await nodes.node();
     let examined: readonly Member[] = [];
     await node.join(undefined, async (others) => {
       examined = others;
     });
-    assert.deepEqual([examined.map(({ id }) => id), node.ids.length, node.provider.isReliable], [['b'], 3, false]);
+    assert.deepEqual(
+      [examined.map(({ id }) => id).sort(), node.ids.length, node.provider.isReliable],
+      [['b', running.self.id].sort(), 4, false],
+    );
     assert.equal(node.log.count(new RegExp(`^error: node node-1 of .*kubectl delete pod ${stranded.name} .*--force`)), 1);
-    await stranded.delete();
+    for (const pod of [stranded, running.pod]) await pod.delete();
     await eventually(() => node.provider.isReliable);
   });
 });
@@ -232,11 +250,14 @@ describe('the start', { concurrency: true }, () => {
     for (const start of ['member', 'client'] as const) await assert.rejects(nodes[start](), /the members of shop use the dialect go/);
   });
 
-  it('accepts a host name only for C#', async (t) => {
+  it('accepts a host name only for C#, and only in its own pod', async (t) => {
     const nodes = await setUp(t);
     const [inCsharp, inGo] = [await nodes.node(), await nodes.node({ dialect: go, cluster: 'go' })];
     for (const node of [inCsharp, inGo]) Object.assign(node.self, { host: 'gateway.example' });
     await assert.rejects(inGo.join(), /advertises gateway\.example/);
+    const elsewhere = await nodes.node({ pod: await nodes.namespace.pod({ ip: '127.0.0.9' }) });
+    Object.assign(elsewhere.self, { host: 'gateway.example' });
+    await assert.rejects(elsewhere.join(), /this process does not run in pod/);
     await inCsharp.join();
     assert.deepEqual((await nodes.client()).lists, [[inCsharp.self]]);
     assert.equal(inCsharp.log.count(/^warn: only C# 1.7 and later/), 1);
@@ -260,28 +281,29 @@ describe('the start', { concurrency: true }, () => {
 
 describe('a member that was not ready and has its labels again', { concurrency: true }, () => {
   const replies = { returnMs: 1000, identify: async () => ({ id: 'a' }) };
-  async function afterNotReady(t: TestContext, options: PodNodeOptions): Promise<readonly [PodNode, TestPod]> {
+  async function afterNotReady(t: TestContext, options: PodNodeOptions): Promise<PodNode> {
     const nodes = await setUp(t);
     const pod = await (options.dialect === go ? nodes.goPod('a') : nodes.csharpPod('a'));
     const client = await nodes.client({ ...replies, ...options });
     await pod.setReady(false);
     await untilIds(client);
     await pod.setReady(true);
-    return [client, pod];
+    return client;
   }
 
-  it('makes this process join again, because no C# member has blocked it', async (t) => {
-    const [client] = await afterNotReady(t, {});
-    await eventually(() => assert.match(client.lost.join(), /was not ready, and its member is running again/));
-  });
+  for (const dialect of [csharp, go])
+    it(`makes this process join again if no ${dialect.name} member has blocked it`, async (t) => {
+      const client = await afterNotReady(t, { dialect });
+      await eventually(() => assert.match(client.lost.join(), /was not ready, and its member is running again/));
+    });
 
   for (const [when, options] of Object.entries<PodNodeOptions>({
-    'it is a Go member': { dialect: go },
+    'it is a blocked Go member': { dialect: go, identify: async () => ({ id: 'a', blocked: true }) },
     'it does not reply': { identify: () => Promise.reject(new Error('refused')) },
     'it is in the list again': { hasDeparted: () => false },
   }))
     it(`has no effect if ${when}`, async (t) => {
-      const [client] = await afterNotReady(t, options);
+      const client = await afterNotReady(t, options);
       await sleep(2 * replies.returnMs);
       assert.deepEqual(client.lost, []);
     });
@@ -296,6 +318,27 @@ describe('the two ids of Go members', { concurrency: true }, () => {
     await nodes.goPod('label');
     const client = await nodes.client({ dialect: go, identify: () => sleep(100, { id: 'system' }) });
     assert.deepEqual(client.lists.map(idsIn), [[`${gateway.self.id}/undefined`, 'system/label']]);
+  });
+
+  it('are not listed if a different member has blocked the label, also after a failure that no watch has shown', async (t) => {
+    const nodes = await setUp(t);
+    const pods = [
+      await nodes.goPod('a', { ip: '127.0.0.2' }),
+      await nodes.goPod('b', { ip: '127.0.0.3' }),
+      await nodes.goPod('c', { ip: '127.0.0.4' }),
+    ];
+    const blocked = new Set(['a']);
+    const identify: Identify = async (address, _, member) => {
+      const isOwn = address === `${member?.host}:${member?.port}`;
+      if (!isOwn) await sleep(100);
+      return { id: isOwn ? `system-${member?.id}` : 'witness', blocked: !isOwn && blocked.has(member!.id) };
+    };
+    const client = await nodes.client({ dialect: go, identify });
+    assert.deepEqual(client.lists.map(idsIn), [['system-b/b', 'system-c/c']]);
+    blocked.add('b');
+    await pods[1]!.setReady(true);
+    await untilIds(client, 'system-c');
+    assert.equal(client.log.count(new RegExp(`^warn: the members have blocked the member in pod ${pods[1]!.name}`)), 1);
   });
 
   it('are found later if the member does not reply at first, and again after a restart', async (t) => {

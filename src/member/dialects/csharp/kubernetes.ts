@@ -7,5 +7,4 @@ export const kubernetes: KubernetesDialect = {
   hasHostLabels: true,
   hasSecondId: false,
   stopsAtIncompletePod: true,
-  survivesNotReady: true,
 };

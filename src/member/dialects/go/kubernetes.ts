@@ -6,5 +6,4 @@ export const kubernetes: KubernetesDialect = {
   hasHostLabels: false,
   hasSecondId: true,
   stopsAtIncompletePod: false,
-  survivesNotReady: false,
 };

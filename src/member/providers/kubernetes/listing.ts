@@ -18,7 +18,7 @@ export interface PodProblem {
   readonly text: string;
 }
 
-/** What the running pods of a cluster mean for its members. */
+/** What the pods of a cluster mean for its members. */
 export interface Listing {
   /** The members that C# and Go list (kubernetes.md §3). */
   readonly members: readonly PodMember[];
@@ -41,13 +41,14 @@ export function listingOf(pods: readonly Pod[], dialect: ClusterDialect): Listin
     pod,
     member: { id, host: hostIn(pod, dialect)!, port, kinds: kindsIn(pod) },
   });
-  for (const pod of pods.filter(({ isRunning }) => isRunning)) {
+  for (const pod of pods.filter(({ hasStatus }) => hasStatus)) {
     const [id, port, theirs = dialect] = [memberIdIn(pod), portIn(pod), dialectIn(pod)];
     if (theirs.name !== dialect.name) foreign.push(foreignPod(pod, theirs, dialect));
     else if (!id) incomplete.push(incompletePod(pod, 'no member-id', dialect));
     else if (port === undefined) incomplete.push(incompletePod(pod, 'no valid port', dialect));
     else if (pod.annotations === undefined && dialect.kubernetes.stopsAtIncompletePod)
       incomplete.push(incompletePod(pod, 'no annotation kinds', dialect));
+    else if (!pod.isRunning) continue;
     else if (!isReady(pod)) notReady.push(memberIn(pod, id, port));
     else if (members.has(id)) incomplete.push(incompletePod(pod, `the same member-id as pod ${members.get(id)!.pod.name}`, dialect));
     else members.set(id, memberIn(pod, id, port));

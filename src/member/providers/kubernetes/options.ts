@@ -30,7 +30,7 @@ export interface KubernetesOptions {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * How long a C# member that was not ready must be ready again before this process joins again to list it, in ms. A member that the others
+   * How long a member that was not ready must be ready again before this process joins again to list it, in ms. A C# member that the others
    * have blocked removes its labels within 6 s.
    * @default 15000
    */

@@ -1,3 +1,4 @@
+import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../common/errors.ts';
 import type { Member } from '../../cluster/member.ts';
@@ -110,9 +111,18 @@ export function checkNamespace({ namespace, ownNamespace }: PodEnvironment): voi
 export async function checkOwnPod(pod: Pod, self: Pick<Member, 'host' | 'port'>, dialect: ClusterDialect): Promise<void> {
   if (pod.ip === undefined) throw new ProtogateError('PROVIDER_FAILED', `pod ${pod.name} has no IP address yet: wait until it runs`);
   checkHost(self.host, pod, dialect);
+  // With a host name, nothing else shows that this is our pod. The labels of a different pod may belong to a running member.
+  if (self.host !== pod.ip && !isLocalAddress(pod.ip)) {
+    const cause = `this process does not run in pod ${pod.name}, because it does not have the address ${pod.ip}`;
+    throw new ProtogateError('CONFIG_INVALID', `${cause}: set the variable POD_NAME from metadata.name`);
+  }
   const port = portIn(pod);
   // Our labels would replace those of the other process, and its cluster would evict it.
   if (port === undefined || port === self.port || (await reachable([{ host: pod.ip, port }], CONNECT_MS)).length === 0) return;
   const cause = `pod ${pod.name} already announces a member of ${clusterIn(pod)} on port ${port}, and ${ONE_MEMBER_PER_POD}`;
   throw new ProtogateError('CONFIG_INVALID', `${cause}: use the role client, or a separate pod (docs/kubernetes.md)`);
+}
+
+function isLocalAddress(ip: string): boolean {
+  return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === ip));
 }

@@ -38,7 +38,7 @@ export class PodWatch {
     this.#ended = this.#run();
   }
 
-  /** False from a failure until the next list. */
+  /** False from a failure, or from a call of `refresh`, until the next list. */
   get isCurrent(): boolean {
     return this.#isCurrent;
   }
@@ -46,6 +46,7 @@ export class PodWatch {
   /** Lists the pods now. Resolves after `onPods` was called with the result, or at `close`. Never rejects. */
   refresh(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
+    this.#isCurrent = false;
     this.#round.abort();
     if (this.#nextList === undefined) {
       let resolve = (): void => {};

@@ -13,6 +13,8 @@ export interface Pod {
   readonly annotations: ReadonlyMap<string, string> | undefined;
   readonly ip: string | undefined;
   readonly subdomain: string | undefined;
+  /** False until the kubelet has reported the containers. C# reads the labels of all other pods (kubernetes.md §3). */
+  readonly hasStatus: boolean;
   /** Whether the pod is in the phase `Running`, has an IP address, and has a status for its containers. */
   readonly isRunning: boolean;
   /** Names of the containers that are not ready. Init containers do not count (kubernetes.md §3). */
@@ -73,6 +75,10 @@ interface ContainerJson {
 
 /** @throws TypeError if the value is not a pod */
 export function readPod({ metadata, spec, status }: PodJson): Pod {
+  const { name, namespace } = metadata;
+  // These values become parts of addresses and messages.
+  const texts = [name, namespace, status?.podIP ?? '', spec?.subdomain ?? '', spec?.nodeName ?? ''];
+  if (texts.some((text) => typeof text !== 'string')) throw new TypeError('the response is not a pod');
   const statuses = status?.containerStatuses ?? [];
   const condition = (type: string) => status?.conditions?.find((each) => each['type'] === type);
   const [ready, containersReady] = [condition('Ready'), condition('ContainersReady')];
@@ -80,15 +86,16 @@ export function readPod({ metadata, spec, status }: PodJson): Pod {
   const isNodeLost =
     ready?.['status'] === 'False' && ready['reason'] !== 'ReadinessGatesNotReady' && containersReady?.['status'] === 'True';
   return {
-    name: metadata.name,
-    namespace: metadata.namespace,
+    name,
+    namespace,
     version: metadata.resourceVersion,
     labels: withPrefix(metadata.labels ?? {}),
     annotations: metadata.annotations && withPrefix(metadata.annotations),
     ip: status?.podIP,
     subdomain: spec?.subdomain,
+    hasStatus: statuses.length > 0,
     isRunning: status?.phase === 'Running' && Boolean(status.podIP) && statuses.length > 0,
-    notReady: statuses.filter(({ ready }) => !ready).map(({ name }) => name),
+    notReady: statuses.filter(({ ready }) => !ready).map((container) => `${container.name}`),
     readinessChangedAt: containersReady?.['lastTransitionTime'],
     restarts: statuses.reduce((sum, { restartCount }) => sum + restartCount, 0),
     lostNode: isNodeLost ? spec?.nodeName : undefined,

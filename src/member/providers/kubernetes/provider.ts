@@ -7,6 +7,8 @@ import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } fro
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
+import { reachable } from '../reachable.ts';
+import { Handshakes } from './handshakes.ts';
 import { checkKinds, clusterNameProblem, hasSecondId } from './labels.ts';
 import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMember } from './listing.ts';
 import type { KubernetesSettings } from './options.ts';
@@ -15,9 +17,11 @@ import type { Pod } from './pod.ts';
 import { KubernetesFailure, PodApi } from './pod-api.ts';
 import { PodWatch } from './pod-watch.ts';
 import { ReturnedMembers } from './returned-members.ts';
-import { SystemIds } from './system-ids.ts';
 
-const DEREGISTER_ATTEMPTS = 3;
+/** Time limit of a list that something waits for, in ms. Messages wait for it after this process did not run. */
+const CHECK_MS = 2000;
+/** Time limit of a connection to a member on a lost node, in ms. */
+const CONNECT_MS = 1000;
 
 /**
  * Announces one member with the labels of its pod, and watches the pods of the cluster (kubernetes.md §8). It needs no grace time, because
@@ -28,7 +32,7 @@ export class KubernetesProvider implements ClusterProvider {
   readonly #dialect: ClusterDialect;
   readonly #logger: Logger;
   readonly #context: ProviderContext;
-  readonly #systemIds: SystemIds | undefined;
+  readonly #handshakes: Handshakes | undefined;
   readonly #returned: ReturnedMembers;
   /** Aborted when this member must not register any more: it was lost, deregistered or closed. */
   readonly #ended = new AbortController();
@@ -51,7 +55,7 @@ export class KubernetesProvider implements ClusterProvider {
     this.#settings = settings;
     this.#dialect = dialect;
     this.#logger = logger;
-    this.#systemIds = identify && new SystemIds(identify, () => this.#publish());
+    this.#handshakes = identify && new Handshakes(identify, logger, () => this.#publish());
     this.#returned = new ReturnedMembers(settings.returnMs, (member) => void this.#onReturned(member));
   }
 
@@ -86,7 +90,7 @@ export class KubernetesProvider implements ClusterProvider {
   }
 
   async checkRegistration(): Promise<void> {
-    if (this.#watch !== undefined) await within(this.#watch.refresh(), this.#settings.requestTimeoutMs);
+    if (this.#watch !== undefined) await within(this.#watch.refresh(), CHECK_MS);
   }
 
   /** Never rejects. If the labels stay, the others remove this member when its container ends. */
@@ -98,7 +102,7 @@ export class KubernetesProvider implements ClusterProvider {
   async close(): Promise<void> {
     this.#ended.abort();
     this.#closed.abort();
-    this.#systemIds?.close();
+    this.#handshakes?.close();
     this.#returned.close();
     await Promise.all([this.#watch?.close(), this.#deregistration]);
   }
@@ -149,9 +153,13 @@ export class KubernetesProvider implements ClusterProvider {
     const blocking = incomplete[0] ?? foreign.find(({ pod }) => pod.annotations === undefined);
     if (blocking !== undefined && members.length > 0 && this.#dialect.kubernetes.stopsAtIncompletePod)
       throw new ProtogateError('PROVIDER_FAILED', blocking.text);
-    await this.#systemIds?.asked();
-    // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining.
-    const others = members.filter(({ pod }) => pod.lostNode === undefined).flatMap(({ member }) => this.#withSystemId(member) ?? []);
+    await this.#handshakes?.settled();
+    // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining, but it may also still run.
+    const doubtful = members.filter(({ pod }) => pod.lostNode !== undefined).map(({ member }) => member);
+    const running = await reachable(doubtful, CONNECT_MS);
+    const others = members
+      .filter(({ member }) => !doubtful.includes(member) || running.includes(addressOf(member)))
+      .flatMap(({ member }) => this.#resolve(member) ?? []);
     await examine?.(others, signal);
   }
 
@@ -194,7 +202,7 @@ export class KubernetesProvider implements ClusterProvider {
     if (this.#closed.signal.aborted) return;
     const loss = this.#ownPod?.observe(pods.get(this.#ownPod.name), isList);
     this.#listing = this.#read([...pods.values()]);
-    if (this.#dialect.kubernetes.survivesNotReady) this.#returned.update(this.#listing);
+    this.#returned.update(this.#listing);
     if (loss !== undefined) this.#onLost(loss);
     this.#publish();
   }
@@ -211,9 +219,10 @@ export class KubernetesProvider implements ClusterProvider {
     if (identify === undefined || !hasDeparted?.(member.id)) return;
     // A silent watch does not show that the member has removed its labels.
     await this.#watch?.refresh();
-    if (!this.#listing?.members.some((each) => each.member.id === member.id)) return;
+    const listed = this.#listing?.members.some((each) => each.member.id === member.id) ? this.#resolve(member) : undefined;
+    if (listed === undefined) return;
     const handshake = withTimeLimit(this.#settings.requestTimeoutMs, this.#ended.signal, (signal) => identify(addressOf(member), signal));
-    if ((await handshake.catch(() => undefined))?.id === member.id)
+    if ((await handshake.catch(() => undefined))?.id === listed.id)
       this.#onLost(`pod ${pod.name} was not ready, and its member is running again: only a new member list can contain it`);
   }
 
@@ -222,27 +231,28 @@ export class KubernetesProvider implements ClusterProvider {
     const others = pods.filter(({ name }) => name !== this.#ownPod?.name);
     const listing = listingOf(others, this.#dialect);
     check?.(listing);
-    this.#systemIds?.update(listing.members.filter(({ pod }) => hasSecondId(pod, this.#dialect)));
+    this.#handshakes?.update(listing.members.filter(({ pod }) => hasSecondId(pod, this.#dialect)));
     const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
     for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) this.#logger.error({ pod: pod.name }, text);
     this.#loggedProblems = new Set(problems.map(({ text }) => text));
     return listing;
   }
 
-  #withSystemId(member: Member): Member | undefined {
-    return this.#systemIds === undefined ? member : this.#systemIds.withSystemId(member);
+  #resolve(member: Member): Member | undefined {
+    return this.#handshakes === undefined ? member : this.#handshakes.resolve(member);
   }
 
   #publish(): void {
     if (this.#start === undefined || this.#listing === undefined) return;
     const { self, onMembers } = this.#start;
-    const others = this.#listing.members.map(({ member }) => this.#withSystemId(member));
-    // A first list that lacks members would lead to wrong owners. Later, a new member is only listed some milliseconds later.
-    if (this.#published === undefined && others.includes(undefined)) return;
+    const others = this.#listing.members.flatMap(({ member }) => this.#resolve(member) ?? []);
+    // A first list without the handshakes would lead to wrong owners. Later, a new member is only listed some milliseconds later.
+    if (this.#published === undefined && this.#handshakes?.isSettled === false) return;
     const isRegistered = this.#ownPod !== undefined && !this.#ended.signal.aborted;
     // This member lists itself only if the others do. Otherwise both would activate the same identities.
     const obstacle = isRegistered ? this.#ownPod?.obstacle : undefined;
-    const members = others.filter((member): member is Member => member !== undefined && member.id !== self.id);
+    // A member at our address is a former process whose labels are still there.
+    const members = others.filter((member) => member.id !== self.id && addressOf(member) !== addressOf(self));
     if (isRegistered && obstacle === undefined) members.push(self);
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
     const summary = JSON.stringify([members, obstacle]);
@@ -253,22 +263,22 @@ export class KubernetesProvider implements ClusterProvider {
     this.#onPublished();
   }
 
+  /** Retries for the time of one request, because a drain has a time limit. */
   async #deregister(): Promise<void> {
     this.#ended.abort();
-    const { signal } = this.#closed;
-    for (let attempt = 1; this.#ownPod !== undefined; attempt++) {
-      try {
-        return await this.#ownPod.deregister(signal);
-      } catch (error) {
-        // The pod was deleted.
-        if (error instanceof KubernetesFailure && error.statusCode === 404) return;
-        if (signal.aborted || attempt === DEREGISTER_ATTEMPTS) {
-          const text = 'could not remove the labels; the members remove this one when its container ends';
-          return this.#logger.warn({ err: toError(error), pod: this.#ownPod.name }, text);
-        }
-        await sleep(backoffMs(attempt - 1, Math.random), undefined, { signal }).catch(() => {});
+    const ownPod = this.#ownPod;
+    if (ownPod === undefined) return;
+    await withTimeLimit(this.#settings.requestTimeoutMs, this.#closed.signal, async (signal) => {
+      for (let failures = 0; ; failures++) {
+        const err = await ownPod.deregister(signal).catch(toError);
+        // 404: the pod was deleted.
+        if (err === undefined || (err instanceof KubernetesFailure && err.statusCode === 404)) return;
+        await sleep(backoffMs(failures, Math.random), undefined, { signal }).catch(() => {});
+        if (!signal.aborted && (err as ProtogateError).retryable) continue;
+        const text = 'could not remove the labels; the members remove this one when its container ends';
+        return this.#logger.warn({ err, pod: ownPod.name }, text);
       }
-    }
+    });
   }
 }
 

@@ -1,8 +1,8 @@
 import type { Listing, PodMember } from './listing.ts';
 
 /**
- * Finds C# members that were not ready for a while, and continue with the same id. This happens if no other C# member has blocked them: they
- * are alone with gateways, or the others ignore readiness (1.0, 1.1).
+ * Finds members that were not ready for a while, and continue with the same id. The others have not blocked such a member if they have missed
+ * this, if they ignore readiness (C# 1.0, 1.1), or if it is the only C# member.
  */
 export class ReturnedMembers {
   readonly #onReturned: (member: PodMember) => void;

@@ -1,3 +1,3 @@
 import { kubernetesTests } from './scenario.ts';
 
-kubernetesTests('csharp');
+kubernetesTests('csharp', 'activator');

@@ -1,0 +1,110 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from '../../../common/logger.ts';
+import { withTimeLimit } from '../../../common/time-limit.ts';
+import { addressOf, type Member } from '../../cluster/member.ts';
+import { pick } from '../../cluster/pick.ts';
+import type { Identify, NodeIdentity } from '../../cluster/provider.ts';
+import type { PodMember } from './listing.ts';
+
+/** Time limit of a handshake, in ms. A new member is listed after this time even if it has not replied. */
+const HANDSHAKE_MS = 2000;
+/** Pause before a handshake without a reply is repeated, in ms. */
+const RETRY_MS = 2000;
+/** Number of other members that are asked whether they have blocked a member. Go members gossip their block lists. */
+const WITNESSES = 2;
+
+interface Entry extends PodMember {
+  readonly stopped: AbortController;
+  /** Undefined until the first handshake has ended. The id in the label while no handshake has succeeded. */
+  id: string | undefined;
+  isBlocked: boolean;
+  /** Undefined when the first round of handshakes has ended. */
+  asking: Promise<void> | undefined;
+}
+
+/**
+ * Finds out what the pods of Go members do not show: the ids of their actor systems (kubernetes.md §5), and whether they are blocked. A
+ * blocked Go member keeps its labels (kubernetes.md §4). If this process listed it, actors would run twice. So it asks again whenever a
+ * pod shows that it has restarted or was not ready, also if no watch has reported this.
+ */
+export class Handshakes {
+  readonly #identify: Identify;
+  readonly #logger: Logger;
+  readonly #onChange: () => void;
+  /** By the id in the label. */
+  #entries = new Map<string, Entry>();
+
+  constructor(identify: Identify, logger: Logger, onChange: () => void) {
+    this.#identify = identify;
+    this.#logger = logger;
+    this.#onChange = onChange;
+  }
+
+  /** Asks about the members that are new or have changed, and forgets those that are gone. */
+  update(members: readonly PodMember[]): void {
+    const before = this.#entries;
+    const entryOf = ({ pod, member }: PodMember): Entry => {
+      const former = before.get(member.id);
+      if (former?.pod.restarts === pod.restarts && former.pod.readinessChangedAt === pod.readinessChangedAt) return former;
+      return { pod, member, stopped: new AbortController(), id: former?.id, isBlocked: former?.isBlocked ?? false, asking: undefined };
+    };
+    this.#entries = new Map(members.map((each) => [each.member.id, entryOf(each)]));
+    for (const [id, entry] of before) if (this.#entries.get(id) !== entry) entry.stopped.abort();
+    for (const [id, entry] of this.#entries) if (before.get(id) !== entry) entry.asking = this.#ask(entry);
+  }
+
+  /** Whether the first round of handshakes has ended for all members. */
+  get isSettled(): boolean {
+    return [...this.#entries.values()].every(({ asking }) => asking === undefined);
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(Array.from(this.#entries.values(), ({ asking }) => asking));
+  }
+
+  /**
+   * The member with both ids. Undefined during its first handshake, and if it is blocked. A member that does not reply keeps the id in its
+   * label: the others list it, so a list without it would give its identities to the wrong owners.
+   */
+  resolve(member: Member): Member | undefined {
+    const { id, isBlocked } = this.#entries.get(member.id) ?? { id: member.id, isBlocked: false };
+    if (id === undefined || isBlocked) return undefined;
+    return id === member.id ? member : { ...member, id, listedId: member.id };
+  }
+
+  close(): void {
+    this.update([]);
+  }
+
+  /** Resolves after the first round. Retries until the member and one witness have replied, or the member is gone. */
+  async #ask(entry: Entry): Promise<void> {
+    const { pod, member, stopped } = entry;
+    const { signal } = stopped;
+    const own = await this.#askAbout(entry, entry);
+    if (signal.aborted) return;
+    entry.id = own?.id || entry.id || member.id;
+    // A witness that leaves or is frozen must not delay a new member.
+    if (!own?.blocked) this.#onChange();
+    const others = [...this.#entries.values()].filter((other) => other !== entry);
+    const replies = await Promise.all(pick(others, WITNESSES, Math.random).map((witness) => this.#askAbout(entry, witness)));
+    if (signal.aborted) return;
+    if (!entry.isBlocked && [own, ...replies].some((reply) => reply?.blocked)) {
+      entry.isBlocked = true;
+      this.#logger.warn({ pod: pod.name }, `the members have blocked the member in pod ${pod.name}, so it hosts nothing: delete the pod`);
+    }
+    entry.asking = undefined;
+    this.#onChange();
+    const hasWitness = others.length === 0 || replies.some((reply) => reply !== undefined);
+    if (entry.isBlocked || (own !== undefined && hasWitness)) return;
+    void sleep(RETRY_MS, undefined, { signal }).then(
+      () => this.#ask(entry),
+      () => {},
+    );
+  }
+
+  /** Undefined without a reply. */
+  #askAbout({ member, stopped }: Entry, asked: PodMember): Promise<NodeIdentity | undefined> {
+    const handshake = (signal: AbortSignal) => this.#identify(addressOf(asked.member), signal, member);
+    return withTimeLimit(HANDSHAKE_MS, stopped.signal, handshake).catch(() => undefined);
+  }
+}

@@ -1,0 +1,3 @@
+import { kubernetesTests } from './scenario.ts';
+
+kubernetesTests('csharp', 'identity');
