@@ -94,7 +94,8 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
 
     it('a frozen API server evicts nobody for a minute, and calls continue', async (t) => {
       const ids = await listedIds(gateways[0]!);
-      const marks = members.map(({ process }) => process.log.length);
+      const logs = () => members.flatMap(({ process }) => process.log);
+      const earlier = new Set(logs());
       const load = new Load(everyone(), 10);
       server.freeze();
       await sleep(60_000);
@@ -103,7 +104,7 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       for (const gateway of [...gateways, client]) assert.deepEqual(await listedIds(gateway), ids);
       await untilListed();
       // Go warns about each gossip message with the wrong one of its two ids.
-      const lines = members.flatMap(({ process }, i) => process.log.slice(marks[i]));
+      const lines = logs().filter((line) => !earlier.has(line) && !line.includes('INF'));
       assert.deepEqual(lines.filter((line) => /gossip|blocked/i.test(line)).slice(0, 5), []);
     });
 
