@@ -39,7 +39,7 @@ async function problems(text: string, env: Env = {}, settings: readonly string[]
 }
 
 /** Replaces the provider by Kubernetes. */
-const inPod = (text: string, options = '') => text.replace(/provider: .*/, `provider: { kubernetes: { ${options} } }`);
+const inPod = (text: string) => text.replace(/provider: .*/, 'provider: { kubernetes: {} }');
 
 it('a gateway on Kubernetes can be a client of many clusters, but a member of only one', async () => {
   const entry = (name: string, rest = '') =>
@@ -376,9 +376,9 @@ describe('every error has its key and line', () => {
       4,
       /cannot be a Kubernetes label/,
     ],
+    ['Kubernetes without braces', inPod(base).replace('{} }', '}'), 'memberships[0].provider.kubernetes', 6, /is empty: write {}/],
     ['Kubernetes and Kotlin', inPod(base).replace('csharp', 'classic'), 'memberships[0].provider', 6, /Kotlin nodes write no labels/],
     ['Kubernetes and TTL', inPod(membership('memberTtl: 20s')), 'memberships[0].memberTtl', 7, /is only for Consul/],
-    ['Kubernetes without TLS', inPod(base, 'url: "http://h"'), 'memberships[0].provider.kubernetes.url', 6, /begins with https:/],
     ['name', base.replace('dotnet', 'dot.net'), 'memberships[0].name', 2, /letters, digits/],
     [
       'lookup',

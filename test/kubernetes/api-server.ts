@@ -15,6 +15,12 @@ export interface ApiServer {
 // biome-ignore lint/suspicious/noExplicitAny: an object of the Kubernetes API
 export type Json = any;
 
+/** Sets the variables of a pod in this process. Programs that it starts get them too. */
+export function setPodVariables({ url }: Pick<ApiServer, 'url'>): void {
+  const { hostname, port } = new URL(url);
+  Object.assign(process.env, { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port });
+}
+
 /** Sends a request with the token `admin`. A PATCH is a merge patch. @throws Error if the server refuses it */
 export function send({ url, ca }: ApiServer, method: 'GET' | 'POST' | 'PATCH' | 'DELETE', path: string, body?: object): Promise<Json> {
   const headers = { authorization: 'Bearer admin', 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };

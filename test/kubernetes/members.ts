@@ -10,7 +10,7 @@ import type { TestNamespace, TestPod } from './namespace.ts';
 export const CLUSTER = 'shop';
 const STRING = 'google.protobuf.StringValue';
 
-/** A process in a pod. Members in C# and Go host the kind `Hello`, gateways the kind `TsEcho`. */
+/** A process in a pod. Call `setPodVariables` before you start one. Members in C# and Go host the kind `Hello`, gateways the kind `TsEcho`. */
 export interface PodProcess {
   readonly pod: TestPod;
   readonly process: ManagedProcess;
@@ -77,12 +77,9 @@ const IN_POD = `hostname "$1" && mount -t tmpfs none /run && mkdir -p /run/secre
 
 /** The program calls `TsEcho` for each line of its input, one after the other, and leaves at an empty line. */
 async function startGo(namespace: TestNamespace, pod: TestPod, port: number): Promise<PodProcess> {
-  const { url, serviceAccount } = namespace.optionsOf(pod);
-  const { hostname, port: apiPort } = new URL(url);
+  const { serviceAccount } = namespace.configOf(pod);
   const args = [...UNSHARE, 'sh', '-c', IN_POD, 'sh', pod.name, serviceAccount, find('go-s-kubernetes')!, pod.ip, `${port}`, CLUSTER];
-  const process = await ManagedProcess.start('unshare', args, {
-    env: { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: apiPort },
-  });
+  const process = await ManagedProcess.start('unshare', args);
   let topology = '';
   const waiting: ((line: string) => void)[] = [];
   process.onLine((line) => {
@@ -121,7 +118,7 @@ export async function startGateway(
 ): Promise<PodGateway> {
   const [address, http] = [`${pod.ip}:${await freePort()}`, `${pod.ip}:${await freePort()}`];
   const kubernetes = {
-    ...namespace.optionsOf(pod),
+    ...namespace.configOf(pod),
     ...(role === 'client' && { serviceAccount: await namespace.account(['list', 'watch']) }),
   };
   const config = {

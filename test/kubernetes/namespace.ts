@@ -44,7 +44,12 @@ export class TestNamespace {
 
   /** The options of the provider for a member in this pod. */
   optionsOf(pod: TestPod): { readonly url: string; readonly serviceAccount: string; readonly pod: string } {
-    return { url: this.server.url, serviceAccount: this.#memberAccount, pod: pod.name };
+    return { url: this.server.url, ...this.configOf(pod) };
+  }
+
+  /** The same for the configuration of a gateway, which also needs `setPodVariables`. */
+  configOf(pod: TestPod): { readonly serviceAccount: string; readonly pod: string } {
+    return { serviceAccount: this.#memberAccount, pod: pod.name };
   }
 
   /** Creates a service account with these verbs for pods. Returns its folder. @param where the namespace of the pods */

@@ -4,7 +4,6 @@ import { readToken, type Secret } from '../../common/secret.ts';
 import { type Dialect, dialects, isClusterDialect, lookupsOf } from '../../member/dialects/index.ts';
 import { readConsulUrl } from '../../member/providers/consul/http.ts';
 import { clusterNameProblem } from '../../member/providers/kubernetes/labels.ts';
-import { readApiUrl } from '../../member/providers/kubernetes/pod-environment.ts';
 import { readServers } from '../nats/index.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { count, duration, fileOrFolder, flag, hostPort, nodeAddress, path, secret, secretText, size, text } from './values.ts';
@@ -43,7 +42,6 @@ const kubernetesProvider = z.strictObject({
     .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, { error: 'must contain only lowercase letters, digits and -' })
     .describe('Namespace of the members; only a client can run in a different one; default: the namespace of this pod')
     .exactOptional(),
-  url: parsableText(readApiUrl).describe('URL of the API server; default: from the variables of the pod').exactOptional(),
   serviceAccount: fileOrFolder()
     .describe('Folder with the files token, ca.crt and namespace; default: the folder that Kubernetes mounts')
     .exactOptional(),

@@ -4,8 +4,9 @@ import { silentLogger } from '../../../src/common/logger.ts';
 import { CHECKS, examine } from '../../../src/gateway/doctor/doctor.ts';
 import { Cluster, kubernetes } from '../../../src/index.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
-import type { ApiServer } from '../../kubernetes/api-server.ts';
+import { type ApiServer, setPodVariables } from '../../kubernetes/api-server.ts';
 import { type PodOptions, TestNamespace, type TestPod } from '../../kubernetes/namespace.ts';
+import { SmallApiServer } from '../../kubernetes/small-api-server.ts';
 import { startApiServer } from '../../kubernetes/start-api-server.ts';
 import { diagnose, openFrom } from './diagnose.ts';
 
@@ -32,13 +33,7 @@ const labels = { cluster: 'shop', port: '1', 'member-id': 'x' };
 
 /** For each fault: the code of the first finding, what this finding says, and a function that returns the configuration. */
 const FAULTS: Readonly<Record<string, readonly [string, RegExp, (system: System) => Promise<object>]>> = {
-  'not in a pod': ['PG211', /works only in a Kubernetes pod/, (system) => system.config({ provider: { url: undefined } })],
   'no token': ['PG211', /automountServiceAccountToken/, (system) => system.config({ provider: { serviceAccount: '/' } })],
-  'no API server': [
-    'PG211',
-    /ECONNREFUSED.*NetworkPolicy/,
-    async (system) => system.config({ provider: { url: `https://127.0.0.1:${await freePort()}` } }),
-  ],
   'no list': ['PG211', /cannot list pods.*Role/, withVerbs(['get', 'watch', 'patch'])],
   'no watch': ['PG211', /cannot watch pods.*Role/, withVerbs(['get', 'list', 'patch'])],
   'no patch': ['PG211', /cannot patch pods.*Role/, withVerbs(['get', 'list', 'watch'])],
@@ -102,8 +97,8 @@ const FAULTS: Readonly<Record<string, readonly [string, RegExp, (system: System)
 describe('protogate doctor on Kubernetes', { concurrency: 3 }, () => {
   let server: ApiServer;
   before(async () => {
-    delete process.env['KUBERNETES_SERVICE_HOST'];
     server = await startApiServer();
+    setPodVariables(server);
   });
   after(() => server.stop());
 
@@ -128,7 +123,7 @@ describe('protogate doctor on Kubernetes', { concurrency: 3 }, () => {
     };
     const memberPod = await addMember();
     const config: System['config'] = async ({ pod, provider, membership, http = '0.0.0.0:8080' } = {}) => {
-      const kubernetes = { ...namespace.optionsOf(await namespace.pod(pod)), ...provider };
+      const kubernetes = { ...namespace.configOf(await namespace.pod(pod)), ...provider };
       const listen = `127.0.0.1:${await freePort()}`;
       const base = { name: 'shop', dialect: 'csharp', cluster: 'shop', role: 'member', listen, provider: { kubernetes } };
       return { memberships: [{ ...base, ...membership }], http: { listen: http } };
@@ -177,4 +172,18 @@ describe('protogate doctor on Kubernetes', { concurrency: 3 }, () => {
     const config = await system.config({ pod: probe('/readyz'), provider, membership: { role: undefined } });
     await eventually(async () => assert.deepEqual(await diagnose(config, ...CODES), []));
   });
+});
+
+it('PG211: not in a pod, and no API server', async (t) => {
+  const server = await SmallApiServer.start();
+  const namespace = await TestNamespace.create(server);
+  t.after(() => namespace.close());
+  const provider = { kubernetes: namespace.configOf(await namespace.pod()) };
+  const config = { memberships: [{ name: 'shop', dialect: 'go', cluster: 'shop', listen: '127.0.0.1:0', provider }] };
+  const finding = async () => JSON.stringify(await diagnose(config, 'PG211'));
+  setPodVariables(server);
+  await server.stop();
+  assert.match(await finding(), /ECONNREFUSED.*NetworkPolicy/);
+  delete process.env['KUBERNETES_SERVICE_HOST'];
+  assert.match(await finding(), /works only in a Kubernetes pod/);
 });

@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { chooseSome } from '../../chosen.ts';
-import type { ApiServer, Json } from '../../kubernetes/api-server.ts';
+import { type ApiServer, type Json, setPodVariables } from '../../kubernetes/api-server.ts';
 import { type Dialect, type PodGateway, type PodProcess, skipWithoutMembers, startGateway, startMember } from '../../kubernetes/members.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
 import { startApiServer } from '../../kubernetes/start-api-server.ts';
@@ -56,6 +56,7 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
 
     before(async () => {
       server = await startApiServer();
+      setPodVariables(server);
       namespace = await TestNamespace.create(server);
       members = await Promise.all([newMember(), newMember(), newMember()]);
       [client, ...gateways] = await Promise.all([newGateway('client'), newGateway(), newGateway()]);

@@ -12,6 +12,7 @@ import { Cluster, kubernetes } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
 import { diagnose } from '../../gateway/doctor/diagnose.ts';
+import { setPodVariables } from '../../kubernetes/api-server.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
 import { missingProgram, RealApiServer } from '../../kubernetes/real-api-server.ts';
 import { find, install } from '../../programs.ts';
@@ -117,6 +118,7 @@ describe('deploy/kubernetes', () => {
     const missing = await missingProgram();
     if (missing !== undefined) return t.skip(missing);
     const server = await RealApiServer.start();
+    setPodVariables(server);
     const namespace = await TestNamespace.create(server);
     const clusters: Cluster[] = [];
     t.after(async () => {
@@ -138,7 +140,7 @@ describe('deploy/kubernetes', () => {
 
     const [container] = parse(read('kubernetes/deployment.yaml')).spec.template.spec.containers;
     const pod = await namespace.pod({ container: { ...container, name: 'main', volumeMounts: [] } });
-    const optionsOf = async (account: string) => ({ ...namespace.optionsOf(pod), serviceAccount: await namespace.folderOf(account) });
+    const optionsOf = async (account: string) => ({ ...namespace.configOf(pod), serviceAccount: await namespace.folderOf(account) });
     const membership = { name: 'go', dialect: 'go', cluster: 'shop', listen: '127.0.0.1:0', role: 'member' };
     const provider = { kubernetes: await optionsOf('protogate') };
     const config = { memberships: [{ ...membership, provider }], http: { listen: '0.0.0.0:8080' } };

@@ -46,7 +46,7 @@ export async function readPodEnvironment(settings: KubernetesSettings): Promise<
 }
 
 /** @throws CONFIG_INVALID. The text does not quote the URL */
-export function readApiUrl(text: string): string {
+function readApiUrl(text: string): string {
   const url = parseServerUrl(text, ['https:']);
   if (url === undefined || url.user || url.password)
     throw invalidUrl(text, 'the URL of the API server begins with https://, and has no user, password or query');

@@ -7,21 +7,17 @@ import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } fro
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
-import { reachable } from '../reachable.ts';
-import { Handshakes } from './handshakes.ts';
-import { checkKinds, clusterNameProblem, hasSecondId } from './labels.ts';
-import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMember } from './listing.ts';
+import { checkKinds, clusterNameProblem } from './labels.ts';
+import { checkDialect, describeEmptyCluster, type Listing, listingOf } from './listing.ts';
 import type { KubernetesSettings } from './options.ts';
+import { OtherMembers } from './other-members.ts';
 import { checkNamespace, OwnPod } from './own-pod.ts';
 import type { Pod } from './pod.ts';
 import { KubernetesFailure, PodApi } from './pod-api.ts';
 import { PodWatch } from './pod-watch.ts';
-import { ReturnedMembers } from './returned-members.ts';
 
 /** Time limit of a list that something waits for, in ms. Messages wait for it after this process did not run. */
 const CHECK_MS = 2000;
-/** Time limit of a connection to a member on a lost node, in ms. */
-const CONNECT_MS = 1000;
 
 /**
  * Announces one member with the labels of its pod, and watches the pods of the cluster (kubernetes.md §8). It needs no grace time, because
@@ -31,9 +27,7 @@ export class KubernetesProvider implements ClusterProvider {
   readonly #settings: KubernetesSettings;
   readonly #dialect: ClusterDialect;
   readonly #logger: Logger;
-  readonly #context: ProviderContext;
-  readonly #handshakes: Handshakes | undefined;
-  readonly #returned: ReturnedMembers;
+  readonly #others: OtherMembers;
   /** Aborted when this member must not register any more: it was lost, deregistered or closed. */
   readonly #ended = new AbortController();
   readonly #closed = new AbortController();
@@ -41,22 +35,25 @@ export class KubernetesProvider implements ClusterProvider {
   /** Undefined for a client. */
   #ownPod: OwnPod | undefined;
   #watch: PodWatch | undefined;
-  /** The other pods. Undefined until the watch has listed them. */
-  #listing: Listing | undefined;
+  /** False until the watch has listed the pods. */
+  #hasList = false;
   /** The last arguments of `onMembers`, as JSON. */
   #published: string | undefined;
   #onPublished = (): void => {};
-  #loggedProblems: ReadonlySet<string> = new Set();
   #deregistration: Promise<void> | undefined;
 
   constructor(settings: KubernetesSettings, context: ProviderContext & { readonly dialect: ClusterDialect }) {
-    const { dialect, logger, identify } = context;
-    this.#context = context;
     this.#settings = settings;
-    this.#dialect = dialect;
-    this.#logger = logger;
-    this.#handshakes = identify && new Handshakes(identify, logger, () => this.#publish());
-    this.#returned = new ReturnedMembers(settings.returnMs, (member) => void this.#onReturned(member));
+    this.#dialect = context.dialect;
+    this.#logger = context.logger;
+    this.#others = new OtherMembers({
+      ...context,
+      returnMs: settings.returnMs,
+      refresh: async () => this.#watch?.refresh(),
+      onChange: () => this.#publish(),
+      // A removed member never returns to the same member list. So this process joins again, with a new list.
+      onRemovedWrongly: (reason) => this.#onLost(reason),
+    });
   }
 
   /** Retries while the API server does not respond, until `signal` aborts. Rejects immediately if it refuses a request. */
@@ -70,7 +67,8 @@ export class KubernetesProvider implements ClusterProvider {
     this.#ownPod = ownPod;
     const pod = await this.#retry(start, stop, async () => {
       await ownPod.prepare(stop);
-      await this.#examineOthers(start, await this.#readOnce(api, cluster, stop), stop);
+      await this.#readOnce(api, cluster, stop);
+      await start.examine?.(await this.#others.toExamine(), stop);
       return ownPod.register(stop);
     });
     this.#adviseOn(pod, self);
@@ -86,7 +84,7 @@ export class KubernetesProvider implements ClusterProvider {
   }
 
   get isReliable(): boolean {
-    return this.#watch?.isCurrent === true && this.#listing?.stranded.length === 0;
+    return this.#watch?.isCurrent === true && !this.#others.hasStranded;
   }
 
   async checkRegistration(): Promise<void> {
@@ -102,8 +100,7 @@ export class KubernetesProvider implements ClusterProvider {
   async close(): Promise<void> {
     this.#ended.abort();
     this.#closed.abort();
-    this.#handshakes?.close();
-    this.#returned.close();
+    this.#others.close();
     await Promise.all([this.#watch?.close(), this.#deregistration]);
   }
 
@@ -139,28 +136,13 @@ export class KubernetesProvider implements ClusterProvider {
   }
 
   /** Finds missing permissions and a wrong dialect before anything is written. */
-  async #readOnce(api: PodApi, cluster: string, signal: AbortSignal): Promise<Listing> {
+  async #readOnce(api: PodApi, cluster: string, signal: AbortSignal): Promise<void> {
     const { pods, version } = await api.list(cluster, signal);
     await api.tryWatch(cluster, version, signal);
     signal.throwIfAborted();
-    return this.#read(pods, (listing) => checkDialect(cluster, listing));
-  }
-
-  /** Checks that this member does not harm the other members, before they can see it. */
-  async #examineOthers({ examine }: ProviderStart, listing: Listing, signal: AbortSignal): Promise<void> {
-    const { members, incomplete, foreign } = listing;
-    // C# members would not list this member, so it would own identities that they give to a different owner.
-    const blocking = incomplete[0] ?? foreign.find(({ pod }) => pod.annotations === undefined);
-    if (blocking !== undefined && members.length > 0 && this.#dialect.kubernetes.stopsAtIncompletePod)
-      throw new ProtogateError('PROVIDER_FAILED', blocking.text);
-    await this.#handshakes?.settled();
-    // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining, but it may also still run.
-    const doubtful = members.filter(({ pod }) => pod.lostNode !== undefined).map(({ member }) => member);
-    const running = await reachable(doubtful, CONNECT_MS);
-    const others = members
-      .filter(({ member }) => !doubtful.includes(member) || running.includes(addressOf(member)))
-      .flatMap(({ member }) => this.#resolve(member) ?? []);
-    await examine?.(others, signal);
+    const listing = this.#listingOf(pods);
+    checkDialect(cluster, listing);
+    this.#others.update(listing);
   }
 
   #adviseOn({ name, ip, containers }: Pod, { host }: Member): void {
@@ -190,9 +172,12 @@ export class KubernetesProvider implements ClusterProvider {
     await orAborted(published, signal).catch(() => {
       throw abortedStart(reason);
     });
-    if (this.#listing?.members.length !== 0) return;
+    if (this.#others.members.length === 0) await this.#explainEmptyList(api, start, signal);
+  }
+
+  async #explainEmptyList(api: PodApi, start: ClientStart, signal: AbortSignal): Promise<void> {
     const hint = await describeEmptyCluster(api, start.cluster, signal).catch(() => undefined);
-    if (hint === undefined || this.#listing.members.length > 0) return;
+    if (hint === undefined || this.#others.members.length > 0) return;
     // Not a warning for a member, because it can host all actors alone.
     this.#logger[this.#ownPod === undefined ? 'warn' : 'info']({}, hint);
     if (this.#ownPod === undefined) start.onRetry?.(hint);
@@ -201,8 +186,8 @@ export class KubernetesProvider implements ClusterProvider {
   #onPods(pods: ReadonlyMap<string, Pod>, isList: boolean): void {
     if (this.#closed.signal.aborted) return;
     const loss = this.#ownPod?.observe(pods.get(this.#ownPod.name), isList);
-    this.#listing = this.#read([...pods.values()]);
-    this.#returned.update(this.#listing);
+    this.#others.update(this.#listingOf([...pods.values()]));
+    this.#hasList = true;
     if (loss !== undefined) this.#onLost(loss);
     this.#publish();
   }
@@ -213,46 +198,22 @@ export class KubernetesProvider implements ClusterProvider {
     this.#start?.onSelfLost(reason);
   }
 
-  /** A removed member never returns to the same member list. So this process joins again, with a new list. Never rejects. */
-  async #onReturned({ pod, member }: PodMember): Promise<void> {
-    const { identify, hasDeparted } = this.#context;
-    if (identify === undefined || !hasDeparted?.(member.id)) return;
-    // A silent watch does not show that the member has removed its labels.
-    await this.#watch?.refresh();
-    const listed = this.#listing?.members.some((each) => each.member.id === member.id) ? this.#resolve(member) : undefined;
-    if (listed === undefined) return;
-    const handshake = withTimeLimit(this.#settings.requestTimeoutMs, this.#ended.signal, (signal) => identify(addressOf(member), signal));
-    if ((await handshake.catch(() => undefined))?.id === listed.id)
-      this.#onLost(`pod ${pod.name} was not ready, and its member is running again: only a new member list can contain it`);
-  }
-
-  /** Reads the other pods, asks new Go members for their ids, and logs each new problem. */
-  #read(pods: readonly Pod[], check?: (listing: Listing) => void): Listing {
+  /** Reads all pods except that of this member. */
+  #listingOf(pods: readonly Pod[]): Listing {
     const others = pods.filter(({ name }) => name !== this.#ownPod?.name);
-    const listing = listingOf(others, this.#dialect);
-    check?.(listing);
-    this.#handshakes?.update(listing.members.filter(({ pod }) => hasSecondId(pod, this.#dialect)));
-    const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
-    for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) this.#logger.error({ pod: pod.name }, text);
-    this.#loggedProblems = new Set(problems.map(({ text }) => text));
-    return listing;
-  }
-
-  #resolve(member: Member): Member | undefined {
-    return this.#handshakes === undefined ? member : this.#handshakes.resolve(member);
+    return listingOf(others, this.#dialect);
   }
 
   #publish(): void {
-    if (this.#start === undefined || this.#listing === undefined) return;
+    if (this.#start === undefined || !this.#hasList) return;
     const { self, onMembers } = this.#start;
-    const others = this.#listing.members.flatMap(({ member }) => this.#resolve(member) ?? []);
     // A first list without the handshakes would lead to wrong owners. Later, a new member is only listed some milliseconds later.
-    if (this.#published === undefined && this.#handshakes?.isSettled === false) return;
+    if (this.#published === undefined && !this.#others.isSettled) return;
     const isRegistered = this.#ownPod !== undefined && !this.#ended.signal.aborted;
     // This member lists itself only if the others do. Otherwise both would activate the same identities.
     const obstacle = isRegistered ? this.#ownPod?.obstacle : undefined;
     // A member at our address is a former process whose labels are still there.
-    const members = others.filter((member) => member.id !== self.id && addressOf(member) !== addressOf(self));
+    const members = this.#others.members.filter((member) => member.id !== self.id && addressOf(member) !== addressOf(self));
     if (isRegistered && obstacle === undefined) members.push(self);
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
     const summary = JSON.stringify([members, obstacle]);

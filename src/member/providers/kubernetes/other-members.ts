@@ -1,0 +1,108 @@
+import { ProtogateError } from '../../../common/errors.ts';
+import { withTimeLimit } from '../../../common/time-limit.ts';
+import { addressOf, type Member } from '../../cluster/member.ts';
+import type { ProviderContext } from '../../cluster/provider.ts';
+import type { ClusterDialect } from '../../dialects/index.ts';
+import { reachable } from '../reachable.ts';
+import { Handshakes } from './handshakes.ts';
+import { hasSecondId } from './labels.ts';
+import { type Listing, listingOf, type PodMember } from './listing.ts';
+import { ReturnedMembers } from './returned-members.ts';
+
+/** Time limit of a connection to a member on a lost node, in ms. */
+const CONNECT_MS = 1000;
+/** Time limit of the handshake with a member that has returned, in ms. */
+const HANDSHAKE_MS = 5000;
+
+export interface OtherMembersDeps extends ProviderContext {
+  readonly dialect: ClusterDialect;
+  /** See `KubernetesOptions`. */
+  readonly returnMs: number;
+  /** Resolves after a call of `update` with a new list of the pods. */
+  refresh(): Promise<void>;
+  /** Called when a handshake has changed `members`. */
+  onChange(): void;
+  /** Called when this process has removed a member that the others still list. */
+  onRemovedWrongly(reason: string): void;
+}
+
+/** The members in the other pods of the cluster, as C# and Go members list them. */
+export class OtherMembers {
+  readonly #deps: OtherMembersDeps;
+  readonly #handshakes: Handshakes | undefined;
+  readonly #returned: ReturnedMembers;
+  readonly #closed = new AbortController();
+  #listing: Listing;
+  #loggedProblems: ReadonlySet<string> = new Set();
+
+  constructor(deps: OtherMembersDeps) {
+    const { dialect, identify, logger, onChange, returnMs } = deps;
+    this.#deps = deps;
+    this.#listing = listingOf([], dialect);
+    this.#handshakes = identify && new Handshakes(identify, logger, onChange);
+    this.#returned = new ReturnedMembers(returnMs, (member) => void this.#onReturned(member));
+  }
+
+  get members(): readonly Member[] {
+    return this.#resolve(this.#listing.members);
+  }
+
+  /** False while `members` may lack a member, or have a blocked one, because a handshake has not ended. */
+  get isSettled(): boolean {
+    return this.#handshakes?.isSettled ?? true;
+  }
+
+  /** Whether a member is on a node that does not respond. */
+  get hasStranded(): boolean {
+    return this.#listing.stranded.length > 0;
+  }
+
+  /** Takes a new state of the other pods, and logs each new problem. */
+  update(listing: Listing): void {
+    const { dialect, logger } = this.#deps;
+    this.#listing = listing;
+    this.#handshakes?.update(listing.members.filter(({ pod }) => hasSecondId(pod, dialect)));
+    this.#returned.update(listing);
+    const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
+    for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) logger.error({ pod: pod.name }, text);
+    this.#loggedProblems = new Set(problems.map(({ text }) => text));
+  }
+
+  /**
+   * The members that must reply before this process registers.
+   * @throws PROVIDER_FAILED while C# members would not see the registration. This member would own identities that they give to others
+   */
+  async toExamine(): Promise<readonly Member[]> {
+    const { members, incomplete, foreign } = this.#listing;
+    const blocking = incomplete[0] ?? foreign.find(({ pod }) => pod.annotations === undefined);
+    if (blocking !== undefined && members.length > 0 && this.#deps.dialect.kubernetes.stopsAtIncompletePod)
+      throw new ProtogateError('PROVIDER_FAILED', blocking.text);
+    await this.#handshakes?.settled();
+    // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining, but it may also still run.
+    const running = await reachable(this.#resolve(members.filter(({ pod }) => pod.lostNode !== undefined)), CONNECT_MS);
+    return this.#resolve(members.filter(({ pod, member }) => pod.lostNode === undefined || running.includes(addressOf(member))));
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#handshakes?.close();
+    this.#returned.close();
+  }
+
+  #resolve(members: readonly PodMember[]): readonly Member[] {
+    return members.flatMap(({ member }) => (this.#handshakes === undefined ? member : (this.#handshakes.resolve(member) ?? [])));
+  }
+
+  /** Never rejects. */
+  async #onReturned({ pod, member }: PodMember): Promise<void> {
+    const { identify, hasDeparted, refresh, onRemovedWrongly } = this.#deps;
+    if (identify === undefined || !hasDeparted?.(member.id)) return;
+    // A silent watch does not show that the member has removed its labels.
+    await refresh();
+    const [listed] = this.#resolve(this.#listing.members.filter((each) => each.member.id === member.id));
+    if (listed === undefined) return;
+    const handshake = withTimeLimit(HANDSHAKE_MS, this.#closed.signal, (signal) => identify(addressOf(member), signal));
+    if ((await handshake.catch(() => undefined))?.id === listed.id)
+      onRemovedWrongly(`pod ${pod.name} was not ready, and its member is running again: only a new member list can contain it`);
+  }
+}
