@@ -18,8 +18,11 @@ class TestMembers {
   /** See `ClusterProvider.isReliable`. */
   isReliable = true;
 
-  readonly #provider: ProviderFactory = (context) =>
-    Object.defineProperty(this.#directory.provider(context), 'isReliable', { get: () => this.isReliable });
+  /** Like a provider whose server is frozen, it notices this only when it reads the list. */
+  readonly #provider: ProviderFactory = (context) => {
+    const provider = this.#directory.provider(context);
+    return Object.assign(provider, { checkRegistration: async () => void Object.assign(provider, { isReliable: this.isReliable }) });
+  };
 
   create(remote: ClusterOptions['remote'] = {}, options: Partial<ClusterOptions> = {}): Cluster {
     const { network, logger } = this;

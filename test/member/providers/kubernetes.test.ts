@@ -44,7 +44,11 @@ describe('the labels of a member', { concurrency: true }, () => {
     const nodes = await setUp(t);
     const pod = await nodes.goPod('former', { labels: { port: '1', host: 'old' } });
     const node = await nodes.node({ dialect: go, pod });
-    await node.join(undefined, async () => assert.deepEqual(await pod.metadata(), UNTOUCHED));
+    let whenExamined: unknown;
+    await node.join(undefined, async () => {
+      whenExamined = await pod.metadata();
+    });
+    assert.deepEqual(whenExamined, UNTOUCHED);
     assert.deepEqual(Object.keys((await pod.metadata()).labels).length, 5);
   });
 
