@@ -163,9 +163,10 @@ export class Membership {
 
   /** Whether actors of the cluster can be called: this process has joined, and a member replies. One frozen member has no effect. */
   get canCall(): boolean {
-    const { joined, members, silentMembers, role } = this.#cluster;
-    const others = members.length - (role === 'client' ? 0 : 1);
-    return joined && (silentMembers.length === 0 || silentMembers.length < others);
+    const { joined, members, silentMembers, memberId } = this.#cluster;
+    if (!joined || silentMembers.length === 0) return joined;
+    // A client is not in the list, and neither is a member whose pod is not ready.
+    return silentMembers.length < members.filter(({ id }) => id !== memberId).length;
   }
 
   /** True if this process has joined, or is joining and knows the members. So two memberships that join can wait for each other. */

@@ -22,6 +22,8 @@ export interface PodOptions {
 }
 
 let namespaces = 0;
+/** The time of the last transition of any pod, in seconds. Kubernetes has no finer times, so the tests count instead. */
+let lastTransition = 0;
 
 /** A new namespace on an API server, with a service account that can be a member. */
 export class TestNamespace {
@@ -99,7 +101,7 @@ export class TestPod {
   readonly ip: string;
   readonly #server: ApiServer;
   readonly #path: string;
-  #transitions = 0;
+  #transition = 0;
   #restarts = 0;
 
   constructor({ server, name: namespace }: TestNamespace, name: string, ip: string) {
@@ -122,7 +124,7 @@ export class TestPod {
 
   /** Each call is a transition of the condition ContainersReady. */
   setReady(isReady: boolean): Promise<void> {
-    this.#transitions++;
+    this.#transition = ++lastTransition;
     return this.#setStatus(isReady, { status: isReady ? 'True' : 'False' });
   }
 
@@ -148,7 +150,7 @@ export class TestPod {
   }
 
   async #setStatus(ready: boolean, readyCondition: object): Promise<void> {
-    const lastTransitionTime = new Date(this.#transitions * 1000).toISOString().replace('.000', '');
+    const lastTransitionTime = new Date(this.#transition * 1000).toISOString().replace('.000', '');
     const status = {
       ...{ phase: 'Running', podIP: this.ip, podIPs: [{ ip: this.ip }] },
       containerStatuses: [{ name: 'main', image: 'test', imageID: '', restartCount: this.#restarts, ready, state: { running: {} } }],

@@ -174,7 +174,7 @@ async function checkBlocked({ membership: { cluster, dialect }, config, contacts
         status: 'error',
         title: `${address} is blocked by ${blockers.length > 0 ? listed(blockers) : 'other members'}, so it hosts no actors`,
         remedy: isOnKubernetes
-          ? 'delete the pod of this member: a Go member keeps its blocked id if only its container restarts'
+          ? `delete the pod of this member${hasTwoIds ? ': a Go member keeps its blocked id if only its container restarts' : ''}`
           : 'restart this member. If it is a Go member, also set its TTL to 15 s (consul.WithTTL)',
         peer: address,
       },

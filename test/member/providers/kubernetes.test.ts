@@ -285,12 +285,13 @@ describe('the start', { concurrency: true }, () => {
 
 describe('a member that was not ready and has its labels again', { concurrency: true }, () => {
   const replies = { returnMs: 1000, identify: async () => ({ id: 'a' }) };
-  async function afterNotReady(t: TestContext, options: PodNodeOptions): Promise<PodNode> {
+  async function afterNotReady(t: TestContext, options: PodNodeOptions, meanwhile = () => {}): Promise<PodNode> {
     const nodes = await setUp(t);
     const pod = await (options.dialect === go ? nodes.goPod('a') : nodes.csharpPod('a'));
     const client = await nodes.client({ ...replies, ...options });
     await pod.setReady(false);
     await untilIds(client);
+    meanwhile();
     await pod.setReady(true);
     return client;
   }
@@ -300,6 +301,32 @@ describe('a member that was not ready and has its labels again', { concurrency: 
       const client = await afterNotReady(t, { dialect });
       await eventually(() => assert.match(client.lost.join(), /was not ready, and its member is running again/));
     });
+
+  it('makes this process join again when it replies at last, or when the last member that has blocked it is gone', async (t) => {
+    for (const dialect of [csharp, go]) {
+      let isWell = true;
+      const identify = async () => (isWell || dialect === go ? { id: 'a', blocked: !isWell } : Promise.reject(new Error('frozen')));
+      const client = await afterNotReady(t, { dialect, identify }, () => {
+        isWell = false;
+      });
+      await sleep(1.5 * replies.returnMs);
+      isWell = true;
+      await eventually(() => client.lost.length === 1);
+    }
+  });
+
+  it('has no effect if a different C# member has blocked it', async (t) => {
+    const nodes = await setUp(t);
+    const pods = [await nodes.csharpPod('a', { ip: '127.0.0.2' }), await nodes.csharpPod('b', { ip: '127.0.0.3' })];
+    const identify: Identify = async (address, _, member) => {
+      const id = address.startsWith('127.0.0.2') ? 'a' : 'b';
+      return { id, blocked: member !== undefined && member.id !== id };
+    };
+    const client = await nodes.client({ ...replies, identify });
+    for (const isReady of [false, true]) for (const pod of pods) await pod.setReady(isReady);
+    await sleep(2 * replies.returnMs);
+    assert.deepEqual(client.lost, []);
+  });
 
   for (const [when, options] of Object.entries<PodNodeOptions>({
     'it is a blocked Go member': { dialect: go, identify: async () => ({ id: 'a', blocked: true }) },
@@ -343,6 +370,19 @@ describe('the two ids of Go members', { concurrency: true }, () => {
     await pods[1]!.setReady(true);
     await untilIds(client, 'system-c');
     assert.equal(client.log.count(new RegExp(`^warn: the members have blocked the member in pod ${pods[1]!.name}`)), 1);
+  });
+
+  it('are not listed if only the oldest member knows of the block', async (t) => {
+    const nodes = await setUp(t);
+    const restarted: TestPod[] = [];
+    for (let i = 0; i < 6; i++) restarted.push(await nodes.goPod(`restarted-${i}`, { labels: { port: `${i + 2}` } }));
+    await nodes.goPod('oldest', { labels: { port: '1' } });
+    for (const pod of restarted) await pod.setReady(true);
+    const identify: Identify = async (address, _, member) => ({
+      id: member!.id,
+      blocked: address.endsWith(':1') && member!.id !== 'oldest',
+    });
+    assert.deepEqual((await nodes.client({ dialect: go, identify })).ids, ['oldest']);
   });
 
   it('are found later if the member does not reply at first, and again after a restart', async (t) => {

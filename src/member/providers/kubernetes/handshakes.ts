@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../../common/logger.ts';
 import { withTimeLimit } from '../../../common/time-limit.ts';
 import { addressOf, type Member } from '../../cluster/member.ts';
-import { pick } from '../../cluster/pick.ts';
 import type { Identify, NodeIdentity } from '../../cluster/provider.ts';
 import type { PodMember } from './listing.ts';
 
@@ -12,6 +11,16 @@ const HANDSHAKE_MS = 2000;
 const RETRY_MS = 2000;
 /** Number of other members that are asked whether they have blocked a member. Go members gossip their block lists. */
 const WITNESSES = 2;
+/** Each retry asks one more member, up to this number. */
+const MAX_WITNESSES = 5;
+
+export interface HandshakesDeps {
+  readonly identify: Identify;
+  readonly logger: Logger;
+  /** Pause before the members are asked again about a blocked member, in ms. The block ends with the last member that knows of it. */
+  readonly recheckMs: number;
+  onChange(): void;
+}
 
 interface Entry extends PodMember {
   readonly stopped: AbortController;
@@ -28,16 +37,12 @@ interface Entry extends PodMember {
  * pod shows that it has restarted or was not ready, also if no watch has reported this.
  */
 export class Handshakes {
-  readonly #identify: Identify;
-  readonly #logger: Logger;
-  readonly #onChange: () => void;
+  readonly #deps: HandshakesDeps;
   /** By the id in the label. */
   #entries = new Map<string, Entry>();
 
-  constructor(identify: Identify, logger: Logger, onChange: () => void) {
-    this.#identify = identify;
-    this.#logger = logger;
-    this.#onChange = onChange;
+  constructor(deps: HandshakesDeps) {
+    this.#deps = deps;
   }
 
   /** Asks about the members that are new or have changed, and forgets those that are gone. */
@@ -76,35 +81,44 @@ export class Handshakes {
     this.update([]);
   }
 
-  /** Resolves after the first round. Retries until the member and one witness have replied, or the member is gone. */
-  async #ask(entry: Entry): Promise<void> {
+  /** Resolves after the first round. Repeats it while the member is blocked, or until the member and one witness have replied. */
+  async #ask(entry: Entry, witnesses = WITNESSES): Promise<void> {
+    const { logger, onChange, recheckMs } = this.#deps;
     const { pod, member, stopped } = entry;
     const { signal } = stopped;
     const own = await this.#askAbout(entry, entry);
     if (signal.aborted) return;
     entry.id = own?.id || entry.id || member.id;
     // A witness that leaves or is frozen must not delay a new member.
-    if (!own?.blocked) this.#onChange();
-    const others = [...this.#entries.values()].filter((other) => other !== entry);
-    const replies = await Promise.all(pick(others, WITNESSES, Math.random).map((witness) => this.#askAbout(entry, witness)));
+    if (!own?.blocked) onChange();
+    const others = this.#witnessesOf(entry).slice(0, witnesses);
+    const replies = await Promise.all(others.map((witness) => this.#askAbout(entry, witness)));
     if (signal.aborted) return;
-    if (!entry.isBlocked && [own, ...replies].some((reply) => reply?.blocked)) {
-      entry.isBlocked = true;
-      this.#logger.warn({ pod: pod.name }, `the members have blocked the member in pod ${pod.name}, so it hosts nothing: delete the pod`);
-    }
+    const wasBlocked = entry.isBlocked;
+    // Without a reply, an earlier block stays.
+    entry.isBlocked = [own, ...replies].some((reply) => reply?.blocked ?? (reply === undefined && wasBlocked));
+    if (entry.isBlocked && !wasBlocked)
+      logger.warn({ pod: pod.name }, `the members have blocked the member in pod ${pod.name}, so it hosts nothing: delete the pod`);
     entry.asking = undefined;
-    this.#onChange();
+    onChange();
     const hasWitness = others.length === 0 || replies.some((reply) => reply !== undefined);
-    if (entry.isBlocked || (own !== undefined && hasWitness)) return;
-    void sleep(RETRY_MS, undefined, { signal }).then(
-      () => this.#ask(entry),
+    if (!entry.isBlocked && own !== undefined && hasWitness) return;
+    void sleep(entry.isBlocked ? recheckMs : RETRY_MS, undefined, { signal }).then(
+      () => this.#ask(entry, hasWitness ? witnesses : Math.min(witnesses + 1, MAX_WITNESSES)),
       () => {},
     );
   }
 
+  /** The members that have been ready for the longest time come first. A member that has restarted knows of no earlier block. */
+  #witnessesOf(entry: Entry): readonly Entry[] {
+    const readySince = ({ pod }: Entry) => Date.parse(pod.readinessChangedAt ?? '') || 0;
+    const others = [...this.#entries.values()].filter((other) => other !== entry && other.pod.lostNode === undefined);
+    return others.sort((a, b) => readySince(a) - readySince(b) || a.pod.restarts - b.pod.restarts);
+  }
+
   /** Undefined without a reply. */
   #askAbout({ member, stopped }: Entry, asked: PodMember): Promise<NodeIdentity | undefined> {
-    const handshake = (signal: AbortSignal) => this.#identify(addressOf(asked.member), signal, member);
+    const handshake = (signal: AbortSignal) => this.#deps.identify(addressOf(asked.member), signal, member);
     return withTimeLimit(HANDSHAKE_MS, stopped.signal, handshake).catch(() => undefined);
   }
 }

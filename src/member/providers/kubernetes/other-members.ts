@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import { withTimeLimit } from '../../../common/time-limit.ts';
-import { addressOf, type Member } from '../../cluster/member.ts';
+import { addressOf, listedIdOf, type Member } from '../../cluster/member.ts';
 import type { ProviderContext } from '../../cluster/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { reachable } from '../reachable.ts';
@@ -11,7 +11,7 @@ import { ReturnedMembers } from './returned-members.ts';
 
 /** Time limit of a connection to a member on a lost node, in ms. */
 const CONNECT_MS = 1000;
-/** Time limit of the handshake with a member that has returned, in ms. */
+/** Time limit of a handshake about a member that has returned, in ms. */
 const HANDSHAKE_MS = 5000;
 
 export interface OtherMembersDeps extends ProviderContext {
@@ -39,8 +39,12 @@ export class OtherMembers {
     const { dialect, identify, logger, onChange, returnMs } = deps;
     this.#deps = deps;
     this.#listing = listingOf([], dialect);
-    this.#handshakes = identify && new Handshakes(identify, logger, onChange);
-    this.#returned = new ReturnedMembers(returnMs, (member) => void this.#onReturned(member));
+    this.#returned = new ReturnedMembers(returnMs, (id) => this.#onReturned(id));
+    const afterHandshake = () => {
+      this.#findReturned();
+      onChange();
+    };
+    this.#handshakes = identify && new Handshakes({ identify, logger, recheckMs: returnMs, onChange: afterHandshake });
   }
 
   get members(): readonly Member[] {
@@ -62,7 +66,7 @@ export class OtherMembers {
     const { dialect, logger } = this.#deps;
     this.#listing = listing;
     this.#handshakes?.update(listing.members.filter(({ pod }) => hasSecondId(pod, dialect)));
-    this.#returned.update(listing);
+    this.#findReturned();
     const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
     for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) logger.error({ pod: pod.name }, text);
     this.#loggedProblems = new Set(problems.map(({ text }) => text));
@@ -93,16 +97,27 @@ export class OtherMembers {
     return members.flatMap(({ member }) => (this.#handshakes === undefined ? member : (this.#handshakes.resolve(member) ?? [])));
   }
 
-  /** Never rejects. */
-  async #onReturned({ pod, member }: PodMember): Promise<void> {
+  #findReturned(): void {
+    const { members, notReady } = this.#listing;
+    this.#returned.update(new Set(this.members.map(listedIdOf)), new Set([...members, ...notReady].map(({ member }) => member.id)));
+  }
+
+  /** Never rejects. @param id in the label */
+  async #onReturned(id: string): Promise<void> {
     const { identify, hasDeparted, refresh, onRemovedWrongly } = this.#deps;
-    if (identify === undefined || !hasDeparted?.(member.id)) return;
+    if (identify === undefined || !hasDeparted?.(id)) return;
     // A silent watch does not show that the member has removed its labels.
     await refresh();
-    const [listed] = this.#resolve(this.#listing.members.filter((each) => each.member.id === member.id));
-    if (listed === undefined) return;
-    const handshake = withTimeLimit(HANDSHAKE_MS, this.#closed.signal, (signal) => identify(addressOf(member), signal));
-    if ((await handshake.catch(() => undefined))?.id === listed.id)
-      onRemovedWrongly(`pod ${pod.name} was not ready, and its member is running again: only a new member list can contain it`);
+    const returned = this.#listing.members.find(({ member }) => member.id === id);
+    const [listed] = this.#resolve(returned ? [returned] : []);
+    if (returned === undefined || listed === undefined) return;
+    const ask = (asked: Member) =>
+      withTimeLimit(HANDSHAKE_MS, this.#closed.signal, (signal) => identify(addressOf(asked), signal, returned.member)).catch(() => {});
+    // C# members that were not ready at the same time have blocked each other, and continue. If this process listed them all, it would pass
+    // their block lists on, and they would all stop. So every member must agree.
+    const others = this.members.filter((member) => member.id !== listed.id);
+    const replies = await Promise.all([listed, ...others].map(ask));
+    if (replies[0]?.id === listed.id && replies.every((reply) => reply !== undefined && !reply.blocked))
+      onRemovedWrongly(`pod ${returned.pod.name} was not ready, and its member is running again: only a new member list can contain it`);
   }
 }

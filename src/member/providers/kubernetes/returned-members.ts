@@ -1,40 +1,43 @@
-import type { Listing, PodMember } from './listing.ts';
-
 /**
- * Finds members that were not ready for a while, and continue with the same id. The others have not blocked such a member if they have missed
- * this, if they ignore readiness (C# 1.0, 1.1), or if it is the only C# member.
+ * Finds members that this process has removed, and that continue with the same id. The others still list such a member if they have missed
+ * that its pod was not ready, if they ignore readiness (C# 1.0, 1.1), or if it is the only C# member.
  */
 export class ReturnedMembers {
-  readonly #onReturned: (member: PodMember) => void;
   readonly #returnMs: number;
-  /** Ids of the members in the last listing. */
+  readonly #onReturned: (id: string) => Promise<void>;
   #listed: ReadonlySet<string> = new Set();
-  /** Members whose pods still have their labels, by id. The timer runs while the pod is ready again. */
+  /** Removed members whose pods still have their labels, by id. The timer runs while the member could be listed again. */
   readonly #removed = new Map<string, NodeJS.Timeout | undefined>();
 
-  /** @param onReturned called when a member has been ready again for `returnMs` */
-  constructor(returnMs: number, onReturned: (member: PodMember) => void) {
+  /** @param onReturned called after each `returnMs` in which a removed member could be listed again. It must not reject */
+  constructor(returnMs: number, onReturned: (id: string) => Promise<void>) {
     this.#returnMs = returnMs;
     this.#onReturned = onReturned;
   }
 
-  update({ members, notReady }: Pick<Listing, 'members' | 'notReady'>): void {
-    const ready = new Map(members.map((each) => [each.member.id, each]));
-    const waiting = new Set(notReady.map(({ member }) => member.id));
-    for (const id of this.#listed) if (waiting.has(id) && !this.#removed.has(id)) this.#removed.set(id, undefined);
-    this.#listed = new Set(ready.keys());
+  /**
+   * @param listed ids of the members that are ready and not blocked
+   * @param labeled ids in the labels of all running pods
+   */
+  update(listed: ReadonlySet<string>, labeled: ReadonlySet<string>): void {
+    for (const id of this.#listed) if (!listed.has(id) && !this.#removed.has(id)) this.#removed.set(id, undefined);
+    this.#listed = listed;
     for (const [id, timer] of this.#removed) {
-      const member = ready.get(id);
-      if (member !== undefined) this.#removed.set(id, timer ?? setTimeout(this.#onReturned, this.#returnMs, member));
-      else {
-        clearTimeout(timer);
-        if (waiting.has(id)) this.#removed.set(id, undefined);
-        else this.#removed.delete(id);
-      }
+      if (!listed.has(id)) clearTimeout(timer);
+      if (!labeled.has(id)) this.#removed.delete(id);
+      else this.#removed.set(id, listed.has(id) ? (timer ?? this.#startTimer(id)) : undefined);
     }
   }
 
   close(): void {
-    this.update({ members: [], notReady: [] });
+    this.update(new Set(), new Set());
+  }
+
+  #startTimer(id: string): NodeJS.Timeout {
+    const timer = setTimeout(async () => {
+      await this.#onReturned(id);
+      if (this.#removed.get(id) === timer) timer.refresh();
+    }, this.#returnMs);
+    return timer;
   }
 }
