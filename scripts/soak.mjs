@@ -5,6 +5,7 @@ const files = [
   'test/soak',
   'test/interop/matrix',
   'test/interop/conformance',
+  'test/interop/kubernetes',
   'test/interop/federation.test.ts',
   'test/member/cluster/simulation.test.ts',
 ];

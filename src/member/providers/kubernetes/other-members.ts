@@ -111,13 +111,14 @@ export class OtherMembers {
     const returned = this.#listing.members.find(({ member }) => member.id === id);
     const [listed] = this.#resolve(returned ? [returned] : []);
     if (returned === undefined || listed === undefined) return;
-    const ask = (asked: Member) =>
-      withTimeLimit(HANDSHAKE_MS, this.#closed.signal, (signal) => identify(addressOf(asked), signal, returned.member)).catch(() => {});
     // C# members that were not ready at the same time have blocked each other, and continue. If this process listed them all, it would pass
     // their block lists on, and they would all stop. So every member must agree.
-    const others = this.members.filter((member) => member.id !== listed.id);
-    const replies = await Promise.all([listed, ...others].map(ask));
-    if (replies[0]?.id === listed.id && replies.every((reply) => reply !== undefined && !reply.blocked))
-      onRemovedWrongly(`pod ${returned.pod.name} was not ready, and its member is running again: only a new member list can contain it`);
+    const others = this.#resolve(this.#listing.members.filter((each) => each !== returned && each.pod.lostNode === undefined));
+    for (const asked of [listed, ...others]) {
+      const handshake = (signal: AbortSignal) => identify(addressOf(asked), signal, returned.member);
+      const reply = await withTimeLimit(HANDSHAKE_MS, this.#closed.signal, handshake).catch(() => undefined);
+      if (reply?.id !== asked.id || reply.blocked) return;
+    }
+    onRemovedWrongly(`pod ${returned.pod.name} was not ready, and its member is running again: only a new member list can contain it`);
   }
 }
