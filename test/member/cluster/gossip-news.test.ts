@@ -17,7 +17,7 @@ it('gossip tells the age of the news, the member list, the blocked members and t
   const gossip = new Gossip({
     dialect: dialects.csharp,
     system: { id: 'self', nodeClock: { now: () => now }, root: { send() {} } },
-    members: { byId: (id: string) => listed.find((member) => member.id === id) },
+    members: { members: listed, byId: (id: string) => listed.find((member) => member.id === id) },
     onTopologyHash() {},
     messages: [],
   } as unknown as GossipDeps);
