@@ -519,8 +519,9 @@ export class Cluster {
 
   /** This member and another one cannot connect to each other. */
   async #onUnreachable(reason: string): Promise<void> {
-    // The other one may have crashed. The check is repeated later.
-    if ((await this.#registration?.isReliable()) === false) return;
+    const { topology } = this;
+    // The other one may have crashed, and the new list may already lack it. The check is repeated later.
+    if ((await this.#registration?.isReliable()) === false || topology !== this.topology) return;
     this.#evict(reason);
     // Leave now, because the registration still exists and would prevent new activations on other members. In all other cases of eviction,
     // the registration is already lost.

@@ -17,11 +17,17 @@ class TestMembers {
   readonly #directory = new MemoryDirectory(this.network);
   /** See `ClusterProvider.isReliable`. */
   isReliable = true;
+  /** Runs while a provider reads the list. */
+  onCheck = async (): Promise<void> => {};
 
   /** Like a provider whose server is frozen, it notices this only when it reads the list. */
   readonly #provider: ProviderFactory = (context) => {
     const provider = this.#directory.provider(context);
-    return Object.assign(provider, { checkRegistration: async () => void Object.assign(provider, { isReliable: this.isReliable }) });
+    const checkRegistration = async () => {
+      await this.onCheck();
+      Object.assign(provider, { isReliable: this.isReliable });
+    };
+    return Object.assign(provider, { checkRegistration });
   };
 
   create(remote: ClusterOptions['remote'] = {}, options: Partial<ClusterOptions> = {}): Cluster {
@@ -165,6 +171,25 @@ describe('members and their addresses', { concurrency: true }, () => {
 
     it('stays with other lookups, until no member replies', (t) =>
       test(t, 'partition-activator', ({ network }, here, near) => network.cut(here.address, near.address)));
+
+    it('stays if a new list shows that the other one is gone', async (t) => {
+      const members = new TestMembers();
+      const evictions: string[] = [];
+      const here = members.create({}, { gossipIntervalMs: 10, onEvicted: (reason) => void evictions.push(reason) });
+      const far = members.create();
+      t.after(() => Promise.all([here.leave(), far.leave()]));
+      await Promise.all([here.join(), far.join()]);
+      await eventually(() => here.members.length === 2);
+      let isChecked = false;
+      members.onCheck = async () => {
+        void far.leave();
+        await eventually(() => here.members.length === 1, TIMEOUT);
+        isChecked = true;
+      };
+      members.network.cut(here.address, far.address);
+      await eventually(() => isChecked, TIMEOUT);
+      assert.deepEqual(evictions, []);
+    });
 
     it('stays while the provider cannot read the list, because the other one may have crashed', (t) =>
       test(t, 'partition-identity', (members) => {

@@ -115,6 +115,7 @@ describe('the member list', { concurrency: true }, () => {
 
   for (const [fault, create] of Object.entries<(nodes: PodNodes) => Promise<TestPod>>({
     'no member-id': (nodes) => nodes.namespace.pod({ labels: { cluster: 'shop' }, isReady: false }),
+    // C# also reads the labels of a pod that has ended.
     'incomplete labels': async (nodes) => {
       const pod = await nodes.namespace.pod({ labels: { cluster: 'shop' } });
       await pod.end();
@@ -254,6 +255,12 @@ describe('the start', { concurrency: true }, () => {
     for (const start of ['member', 'client'] as const) await assert.rejects(nodes[start](), /the members of shop use the dialect go/);
   });
 
+  it('ignores the dialect of a pod that has ended', async (t) => {
+    const nodes = await setUp(t);
+    await (await nodes.csharpPod('a')).end();
+    assert.deepEqual((await nodes.client({ dialect: go })).lists, [[]]);
+  });
+
   it('accepts a host name only for C#, and only in its own pod', async (t) => {
     const nodes = await setUp(t);
     const [inCsharp, inGo] = [await nodes.node(), await nodes.node({ dialect: go, cluster: 'go' })];
@@ -383,6 +390,22 @@ describe('the two ids of Go members', { concurrency: true }, () => {
       blocked: address.endsWith(':1') && member!.id !== 'oldest',
     });
     assert.deepEqual((await nodes.client({ dialect: go, identify })).ids, ['oldest']);
+  });
+
+  it('are not checked with a member whose node was lost after it was listed', async (t) => {
+    const nodes = await setUp(t);
+    const oldest = await nodes.goPod('oldest', { labels: { port: '1' } });
+    await nodes.goPod('running', { labels: { port: '2' } });
+    const asked: string[] = [];
+    const identify: Identify = async (address, _, member) => {
+      if (member?.id === 'new') asked.push(address.split(':')[1]!);
+      return { id: member!.id };
+    };
+    await nodes.client({ dialect: go, identify });
+    await oldest.failConditionReady();
+    await nodes.goPod('new', { labels: { port: '3' } });
+    await eventually(() => asked.includes('2'));
+    assert.deepEqual(asked, ['3', '2']);
   });
 
   it('are found later if the member does not reply at first, and again after a restart', async (t) => {

@@ -17,7 +17,7 @@ const MAX_WITNESSES = 5;
 export interface HandshakesDeps {
   readonly identify: Identify;
   readonly logger: Logger;
-  /** Pause before the members are asked again about a blocked member, in ms. The block ends with the last member that knows of it. */
+  /** Pause before the members are asked again about a blocked member, in ms. A block ends when all members that know of it have left. */
   readonly recheckMs: number;
   onChange(): void;
 }
@@ -34,7 +34,7 @@ interface Entry extends PodMember {
 /**
  * Finds out what the pods of Go members do not show: the ids of their actor systems (kubernetes.md §5), and whether they are blocked. A
  * blocked Go member keeps its labels (kubernetes.md §4). If this process listed it, actors would run twice. So it asks again whenever a
- * pod shows that it has restarted or was not ready, also if no watch has reported this.
+ * pod shows that it has restarted or was not ready, even if no watch has reported this.
  */
 export class Handshakes {
   readonly #deps: HandshakesDeps;
@@ -50,7 +50,9 @@ export class Handshakes {
     const before = this.#entries;
     const entryOf = ({ pod, member }: PodMember): Entry => {
       const former = before.get(member.id);
-      if (former?.pod.restarts === pod.restarts && former.pod.readinessChangedAt === pod.readinessChangedAt) return former;
+      const isSameProcess = former?.pod.restarts === pod.restarts && former.pod.readinessChangedAt === pod.readinessChangedAt;
+      // The node of the pod may have been lost since.
+      if (isSameProcess) return Object.assign(former, { pod });
       return { pod, member, stopped: new AbortController(), id: former?.id, isBlocked: former?.isBlocked ?? false, asking: undefined };
     };
     this.#entries = new Map(members.map((each) => [each.member.id, entryOf(each)]));

@@ -11,7 +11,7 @@ export type { KubernetesOptions } from './options.ts';
  * member also writes labels on its own pod, so one pod can be only one member. While the API server does not respond, all members stay.
  *
  * `Cluster.join` rejects with CONFIG_INVALID outside of a pod, for Kotlin nodes, and if a name does not fit into a label. It rejects with
- * PROVIDER_FAILED if the service account lacks a permission, or the own pod does not exist.
+ * PROVIDER_FAILED if the service account lacks a permission, or the pod of this process does not exist.
  */
 export function kubernetes(options: KubernetesOptions = {}): ProviderFactory {
   return (context) => {

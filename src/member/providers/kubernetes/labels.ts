@@ -40,7 +40,7 @@ export function checkHost(host: string, { name, ip }: Pod, { kubernetes }: Clust
   );
 }
 
-/** Writes all names in one step, because an incomplete pod stops the member lists of C# (kubernetes.md §3). */
+/** One change with all labels and the annotation, because an incomplete pod stops the member lists of C# (kubernetes.md §3). */
 export function registration(cluster: string, self: Member, pod: Pod, { kubernetes }: ClusterDialect): PodChange {
   const kindLabels = kubernetes.hasKindLabels ? self.kinds.filter(needsLabel).map((kind) => [KIND_LABEL + kind, 'true']) : [];
   return {

@@ -14,7 +14,7 @@ export interface PodMember {
 /** A fault of one pod. */
 export interface PodProblem {
   readonly pod: Pod;
-  /** The cause, and after the last colon what to do. */
+  /** The cause, then a colon, then the remedy. */
   readonly text: string;
 }
 
@@ -58,10 +58,11 @@ export function listingOf(pods: readonly Pod[], dialect: ClusterDialect): Listin
 }
 
 /** @throws CONFIG_INVALID if all members use a different dialect */
-export function checkDialect(cluster: string, { members, foreign: [first] }: Listing): void {
+export function checkDialect(cluster: string, { members, foreign }: Listing): void {
+  const first = foreign.find(({ pod }) => pod.isRunning);
   if (first === undefined || members.length > 0) return;
   const cause = `the members of ${cluster} use the dialect ${dialectIn(first.pod)?.name} (pod ${first.pod.name})`;
-  throw new ProtogateError('CONFIG_INVALID', `${cause}: change memberships[].dialect, or choose another memberships[].cluster`);
+  throw new ProtogateError('CONFIG_INVALID', `${cause}: change memberships[].dialect, or choose a different memberships[].cluster`);
 }
 
 /** Says that a cluster has no other member, and names the clusters that exist. A wrong name leads to an empty cluster, not to an error. */

@@ -30,8 +30,8 @@ export interface KubernetesOptions {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * How long a member that was not ready must be ready again before this process joins again to list it, in ms. A C# member that the others
-   * have blocked removes its labels within 6 s.
+   * How long a removed member must be ready again before this process checks it, in ms. If nobody has blocked it, `onEvicted` is called,
+   * because only a new Cluster can list it. A blocked C# member removes its labels within 6 s (kubernetes.md §4).
    * @default 15000
    */
   readonly returnMs?: number;

@@ -1,6 +1,6 @@
-import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../common/errors.ts';
+import { isLocalAddress } from '../../../common/local-address.ts';
 import type { Member } from '../../cluster/member.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { reachable } from '../reachable.ts';
@@ -19,7 +19,7 @@ const CONNECT_MS = 1000;
 
 export const ONE_MEMBER_PER_POD = 'a pod can announce only one member';
 
-/** The pod that announces this member. Each change is made only if the pod is still as it was read, so it never removes a different member. */
+/** The pod that announces this member. A patch fails if the pod has changed since it was read, so it never removes a different member. */
 export class OwnPod {
   readonly name: string;
   readonly #api: PodApi;
@@ -121,8 +121,4 @@ export async function checkOwnPod(pod: Pod, self: Pick<Member, 'host' | 'port'>,
   if (port === undefined || port === self.port || (await reachable([{ host: pod.ip, port }], CONNECT_MS)).length === 0) return;
   const cause = `pod ${pod.name} already announces a member of ${clusterIn(pod)} on port ${port}, and ${ONE_MEMBER_PER_POD}`;
   throw new ProtogateError('CONFIG_INVALID', `${cause}: use the role client, or a separate pod (docs/kubernetes.md)`);
-}
-
-function isLocalAddress(ip: string): boolean {
-  return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === ip));
 }

@@ -50,7 +50,7 @@ export class KubernetesFailure extends ProtogateError {
 
 /**
  * The four requests for the pods of one namespace. Each request has its own connection, so none waits on a connection that a load balancer
- * has dropped. All methods reject with KubernetesFailure.
+ * has dropped. A failed request rejects with KubernetesFailure. An unreadable token rejects with PROVIDER_FAILED.
  */
 export class PodApi {
   readonly environment: PodEnvironment;
@@ -113,20 +113,20 @@ export class PodApi {
     const { verb, limitMs = this.#settings.requestTimeoutMs } = call;
     const { token, ca } = await this.environment.credentials();
     // A proxy can quote the request in its response.
-    const printable = (text: string) => excerpt(text.replaceAll(token.reveal(), '***').trim(), MAX_MESSAGE_CHARACTERS);
+    const withoutToken = (text: string) => excerpt(text.replaceAll(token.reveal(), '***').trim(), MAX_MESSAGE_CHARACTERS);
     return withTimeLimit(limitMs, call.signal, async (signal) => {
       let response: IncomingMessage | undefined;
       try {
         response = await this.#send(call, `Bearer ${token.reveal()}`, ca, signal);
         const { statusCode = 0 } = response;
         if (statusCode === 200) return await read(response);
-        throw new KubernetesFailure(statusCode, this.#explain(verb, statusCode, printable(messageIn(await readText(response)))));
+        throw new KubernetesFailure(statusCode, this.#explain(verb, statusCode, withoutToken(messageIn(await readText(response)))));
       } catch (thrown) {
         if (thrown instanceof KubernetesFailure) throw thrown;
         const { message, code } = toError(thrown) as NodeJS.ErrnoException;
         const isLate = signal.aborted && !call.signal?.aborted;
         // The message of a SyntaxError quotes the response.
-        const problem = thrown instanceof SyntaxError ? 'the response is not JSON' : printable(message || `${code}`);
+        const problem = thrown instanceof SyntaxError ? 'the response is not JSON' : withoutToken(message || `${code}`);
         throw new KubernetesFailure(0, this.#explain(verb, 0, isLate ? `no response within ${limitMs} ms` : problem));
       } finally {
         response?.destroy();

@@ -16,7 +16,7 @@ import type { Pod } from './pod.ts';
 import { KubernetesFailure, PodApi } from './pod-api.ts';
 import { PodWatch } from './pod-watch.ts';
 
-/** Time limit of a list that something waits for, in ms. Messages wait for it after this process did not run. */
+/** Time limit of `checkRegistration`, in ms. It is short, because messages wait for it after this process was frozen. */
 const CHECK_MS = 2000;
 
 /**
@@ -207,7 +207,7 @@ export class KubernetesProvider implements ClusterProvider {
   #publish(): void {
     if (this.#start === undefined || !this.#hasList) return;
     const { self, onMembers } = this.#start;
-    // A first list without the handshakes would lead to wrong owners. Later, a new member is only listed some milliseconds later.
+    // A first list without the handshakes would lead to wrong owners. After that, a handshake delays only its own member.
     if (this.#published === undefined && !this.#others.isSettled) return;
     const isRegistered = this.#ownPod !== undefined && !this.#ended.signal.aborted;
     // This member lists itself only if the others do. Otherwise both would activate the same identities.
@@ -224,7 +224,7 @@ export class KubernetesProvider implements ClusterProvider {
     this.#onPublished();
   }
 
-  /** Retries for the time of one request, because a drain has a time limit. */
+  /** Retries for at most `requestTimeoutMs`, because a drain has a time limit. */
   async #deregister(): Promise<void> {
     this.#ended.abort();
     const ownPod = this.#ownPod;
