@@ -59,7 +59,7 @@ export class RecentProblems {
   }
 
   #add(level: 'warn' | 'error', fields: LogFields, message: string): void {
-    // The doctor checks the pods itself. An old line could advise to delete a pod that works again.
+    // The doctor checks the pods itself. An old line could tell the operator to delete a pod that works again.
     if (fields['pod'] !== undefined) return;
     const problems = this.#problems[level];
     // Messages that differ only in a number have the same cause, but the numbers of an address matter.

@@ -80,7 +80,7 @@ const membership = z
     dialect: z
       .enum(['csharp', 'go', 'classic'])
       .describe('Protocol of the other members: csharp (1.x), go (2022 and later) or classic (Kotlin)'),
-    cluster: text().describe('Name of the Proto.Actor cluster, and of its Consul service or in its Kubernetes label'),
+    cluster: text().describe('Name of the Proto.Actor cluster; also the name of its Consul service, or the value of its Kubernetes label'),
     listen: hostPort().describe('Address to listen on for other members; port 0 = any free port'),
     advertise: hostPort().describe('Address that other members connect to; port 0 = the port of listen; default: listen').exactOptional(),
     provider: provider.describe('How to find the other members: consul, kubernetes or static'),

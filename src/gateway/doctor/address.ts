@@ -1,9 +1,9 @@
 import { lookup } from 'node:dns/promises';
 import { get as httpGet } from 'node:http';
 import { get as httpsGet } from 'node:https';
-import { networkInterfaces } from 'node:os';
 import { json } from 'node:stream/consumers';
 import { toError } from '../../common/errors.ts';
+import { isLocalAddress } from '../../common/local-address.ts';
 import { isFree } from '../../common/port.ts';
 import { within } from '../../common/time-limit.ts';
 import { GrpcTransport } from '../../member/remote/index.ts';
@@ -136,6 +136,5 @@ export function isLoopback(host: string): boolean {
 /** Also true if the name is unknown here, because then nothing is certain. */
 async function isThisMachine(host: string): Promise<boolean> {
   const found = await lookup(host).catch(() => undefined);
-  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses?.map(({ address }) => address) ?? []);
-  return found === undefined || isLoopback(found.address) || own.includes(found.address);
+  return found === undefined || isLoopback(found.address) || isLocalAddress(found.address);
 }

@@ -6,13 +6,12 @@ import { type ConsulAgent, ConsulFailure } from '../../member/providers/consul/a
 import { failingCheck, findFailing, findOtherClusters, requireAccess, requireOneAgent } from '../../member/providers/consul/diagnosis.ts';
 import { addressIn, dialectOf, type HealthCheck, type HealthEntry, isPassing, membersIn } from '../../member/providers/consul/entries.ts';
 import { GO_MEMBER_ID } from '../../member/remote/peer-form.ts';
-import type { MembershipConfig } from '../config/index.ts';
-import type { Membership } from '../membership.ts';
-import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
+import { type Check, type Finding, NotChecked } from './check.ts';
 import { remedyFor } from './connection.ts';
 import { withAgent } from './consul-agent.ts';
 import { listed, problemIn } from './finding.ts';
 import { mixedForms } from './members.ts';
+import { type CheckedMembership, forEachUserOf } from './provider.ts';
 import { hostsActors, noMembers } from './role.ts';
 
 /** How long to watch whether the check of a member fails now and then, in ms: the default TTL of Go members. */
@@ -27,11 +26,8 @@ const MIN_TTL_MS = 5000;
 /** Members gossip several times per second. */
 const MAX_GOSSIP_AGE_MS = 2000;
 
-interface Consul {
+interface Consul extends CheckedMembership {
   readonly agent: ConsulAgent;
-  readonly membership: Membership;
-  readonly config: MembershipConfig;
-  readonly subject: Subject;
   /** All instances of the service. */
   readonly entries: readonly HealthEntry[];
   /** The index of `entries`. */
@@ -42,20 +38,7 @@ type Access = Omit<Consul, 'entries' | 'index'>;
 
 /** Runs a check for each membership that finds its members through Consul. */
 function forEachAgent(run: (access: Access) => Promise<readonly Finding[]>): Check['run'] {
-  return async (subject) => {
-    const { memberships } = subject.config;
-    const findings = memberships.map(async (config) => {
-      const membership = subject.memberships.find(({ name }) => name === config.name)!;
-      try {
-        const found = await withAgent(config, subject, (agent) => run({ agent, membership, config, subject }));
-        return found.map((finding) => ({ membership: config.name, ...finding }));
-      } catch (error) {
-        if (!(error instanceof NotChecked)) throw error;
-        return [{ status: 'skipped', detail: error.message, membership: config.name } as const];
-      }
-    });
-    return (await Promise.all(findings)).flat();
-  };
+  return forEachUserOf('consul', (checked) => withAgent(checked.config, checked.subject, (agent) => run({ agent, ...checked })));
 }
 
 /** Runs a check of the entries in Consul, for each service with C# or Go members. */

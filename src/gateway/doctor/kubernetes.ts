@@ -8,54 +8,31 @@ import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMe
 import { checkNamespace, checkOwnPod } from '../../member/providers/kubernetes/own-pod.ts';
 import { type Container, describeNotReady, isReady, type Pod } from '../../member/providers/kubernetes/pod.ts';
 import { KubernetesFailure, type PodApi } from '../../member/providers/kubernetes/pod-api.ts';
-import { formatHostPort, type MembershipConfig } from '../config/index.ts';
-import type { Membership } from '../membership.ts';
+import { formatHostPort } from '../config/index.ts';
 import { isLoopback } from './address.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { listed, problemIn } from './finding.ts';
 import { mixedForms } from './members.ts';
+import { type CheckedMembership, forEachUserOf } from './provider.ts';
 import { hostsActors, noMembers } from './role.ts';
 
-interface Access {
-  readonly membership: Membership;
-  readonly config: MembershipConfig;
-  readonly subject: Subject;
-}
-
-interface Pods extends Access {
+interface Pods extends CheckedMembership {
   readonly api: PodApi;
   readonly dialect: ClusterDialect;
   /** All pods of the cluster. */
   readonly listing: Listing;
 }
 
-/** Runs a check for each membership that finds its members through Kubernetes. */
-function forEachMembership(run: (access: Access) => Promise<readonly Finding[]>): Check['run'] {
-  return async (subject) => {
-    const configs = subject.config.memberships.filter(({ provider }) => 'kubernetes' in provider);
-    const findings = configs.map(async (config) => {
-      const membership = subject.memberships.find(({ name }) => name === config.name)!;
-      try {
-        return (await run({ membership, config, subject })).map((finding) => ({ membership: config.name, ...finding }));
-      } catch (error) {
-        if (!(error instanceof ProtogateError || error instanceof NotChecked)) throw error;
-        return [{ status: 'skipped', detail: error.message, membership: config.name } as const];
-      }
-    });
-    return (await Promise.all(findings)).flat();
-  };
-}
-
 /** Runs a check of the pods, for each cluster on Kubernetes. */
 function forEachCluster(run: (pods: Pods) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
-  return forEachMembership(async (access) => {
-    const { config, membership, subject } = access;
+  return forEachUserOf('kubernetes', async (checked) => {
+    const { config, membership, subject } = checked;
     const { api, pods } = await subject.pods(config)!.catch(() => {
       throw new NotChecked('see PG211');
     });
     // The configuration does not allow Kotlin nodes with this provider.
     const dialect = membership.dialect as ClusterDialect;
-    return run({ api, dialect, listing: listingOf(pods, dialect), ...access });
+    return run({ api, dialect, listing: listingOf(pods, dialect), ...checked });
   });
 }
 
@@ -63,7 +40,12 @@ const group = 'kubernetes';
 
 /** Checks of the API server and of the pods: PG211 to PG216. */
 export const kubernetesChecks: readonly Check[] = [
-  { code: 'PG211', group, title: 'the API server replies, and allows all requests of this gateway', run: forEachMembership(checkAccess) },
+  {
+    code: 'PG211',
+    group,
+    title: 'the API server replies, and allows all requests of this gateway',
+    run: forEachUserOf('kubernetes', checkAccess),
+  },
   { code: 'PG212', group, title: 'the labels of all pods are complete, and have the right dialect', run: forEachCluster(checkLabels) },
   { code: 'PG213', group, title: 'the pod of this gateway can be a member', run: forEachCluster(checkPodOfGateway) },
   { code: 'PG214', group, title: 'all pods with labels have running members', run: forEachCluster(checkMembers) },
@@ -76,7 +58,7 @@ export const kubernetesChecks: readonly Check[] = [
   { code: 'PG216', group, title: 'the clusters have members', run: forEachCluster(checkSize) },
 ];
 
-async function checkAccess({ membership, config, subject }: Access): Promise<readonly Finding[]> {
+async function checkAccess({ membership, config, subject }: CheckedMembership): Promise<readonly Finding[]> {
   const { signal } = subject;
   try {
     const { api, version } = await subject.pods(config)!;
@@ -155,16 +137,16 @@ function checkProbe({ name, readinessProbe: probe }: Container, { config: { http
   if (probe === undefined) return [];
   const isOfGateway = probe.port === undefined ? probe.usesReadyz : probe.port === http?.listen.port;
   if (!isOfGateway) return [];
-  const subject = `the readiness probe of container ${name}`;
+  const probeName = `the readiness probe of container ${name}`;
   if (probe.usesReadyz) {
-    const title = `${subject} uses /readyz, so the members evict this gateway whenever it cannot call actors for a moment`;
-    return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz for the startup probe' }];
+    const title = `${probeName} uses /readyz, so the members evict this gateway whenever it cannot call actors for a moment`;
+    return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz?all for the startup probe' }];
   }
   if (probe.toleratedMs >= limits.drainTimeout) return [];
   return [
     {
       status: 'warning',
-      title: `${subject} can fail after ${formatDuration(probe.toleratedMs)}, so the members can evict this gateway while it drains`,
+      title: `${probeName} can fail after ${formatDuration(probe.toleratedMs)}, so the members can evict this gateway while it drains`,
       detail: `the gateway closes its HTTP port when it begins to drain, and limits.drainTimeout is ${formatDuration(limits.drainTimeout)}`,
       remedy: 'increase periodSeconds or failureThreshold of the probe',
     },
@@ -231,7 +213,7 @@ function checkSpecs({ listing }: Pods): readonly Finding[] {
 async function checkSize({ api, config, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
   if (listing.members.some(({ member }) => member.id !== membership.cluster.memberId)) return [];
   if (listing.foreign.length > 0) throw new NotChecked('see PG212');
-  const finding = noMembers(subject, membership, await describeEmptyCluster(api, config.cluster, subject.signal));
+  const finding = noMembers(subject, membership, await describeEmptyCluster(api, config.cluster, subject.signal).catch(() => undefined));
   return [
     finding.remedy ? { ...finding, remedy: `${finding.remedy}. For a different namespace, set provider.kubernetes.namespace` } : finding,
   ];
