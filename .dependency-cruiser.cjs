@@ -8,11 +8,11 @@ const rooms = [
   'member/dialects',
   'member/cluster',
   'member/providers',
+  'member/state',
   'gateway/api',
   'gateway/nats',
-  'gateway/persistence',
   'gateway/schemas',
-  'gateway/http',
+  'gateway/http-api',
   'gateway',
   'codegen',
   'kit/testkit',
@@ -20,7 +20,7 @@ const rooms = [
   'cli',
 ];
 // The files of gateway/ itself are above its rooms.
-const pathOf = (room) => (room === 'gateway' ? 'gateway/(?!(api|nats|persistence|schemas|http)/)' : `${room}/`);
+const pathOf = (room) => (room === 'gateway' ? 'gateway/(?!(api|nats|schemas|http-api)/)' : `${room}/`);
 const above = (i) => [...rooms.slice(i + 1).map(pathOf), 'index\\.ts$'].join('|');
 const upward = rooms.slice(0, -1).map((room, i) => ({
   name: `${room}-imports-upwards`,

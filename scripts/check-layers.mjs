@@ -18,7 +18,7 @@ if (seen < sources) console.error(`only ${seen} of ${sources} source files were 
 /** The files that open connections or compare tokens. All others can only pass a `Secret` on, so they cannot print it. */
 const READ_SECRETS = [
   'src/cli/gateway-client.ts',
-  'src/gateway/access.ts',
+  'src/gateway/clusters/access.ts',
   'src/gateway/nats/client/dial-options.ts',
   'src/member/providers/consul/http.ts',
   'src/member/providers/kubernetes/pod-api.ts',

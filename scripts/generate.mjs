@@ -5,13 +5,14 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** The schemas that src/ uses, by folder of proto/. The others document the wire for readers and for users' tools. */
+/** The schemas that src/ uses, by folder of proto/, unless `folder` names it. The others document the wire for readers and for users' tools. */
 const schemas = {
   common: { out: 'src/member/dialects/gen', names: ['actor', 'cluster', 'grain'] },
   csharp: { out: 'src/member/dialects/csharp/gen', names: ['activation', 'gossip', 'grain_error', 'partition_identity'] },
   go: { out: 'src/member/dialects/go/gen', names: ['activation', 'gossip', 'grain_error'] },
   classic: { out: 'src/member/dialects/classic/gen', names: ['grain_error'] },
-  gateway: { out: 'src/gateway/gen', names: ['nats', 'reminders'] },
+  gateway: { out: 'src/gateway/gen', names: ['nats'] },
+  reminders: { folder: 'gateway', out: 'src/member/state/gen', names: ['reminders'] },
 };
 /** Arguments of `protogate gen`. test/codegen checks that the output is up to date. */
 const ownGenerated = [
@@ -23,7 +24,8 @@ const ownGenerated = [
   ],
 ];
 
-function generate(folder, out) {
+function generate(key, out) {
+  const { folder = key, names } = schemas[key];
   const modules = [{ path: 'proto/common', excludes: ['proto/common/remote'] }];
   const opt = ['target=ts', 'import_extension=ts'];
   if (folder !== 'common') {
@@ -31,7 +33,7 @@ function generate(folder, out) {
     opt.push(...schemas.common.names.map((name) => `rewrite_imports=./${name}_pb.js:../../gen`));
   }
   const plugin = { local: [process.execPath, 'node_modules/@bufbuild/protoc-gen-es/bin/protoc-gen-es'], opt, out };
-  const paths = schemas[folder].names.flatMap((name) => ['--path', `proto/${folder}/${name}.proto`]);
+  const paths = names.flatMap((name) => ['--path', `proto/${folder}/${name}.proto`]);
   const config = [
     '--config',
     JSON.stringify({ version: 'v2', modules }),
@@ -50,10 +52,10 @@ function contents(folder) {
   }
 }
 
-function outdatedFiles(folder, temporary) {
-  const { out } = schemas[folder];
-  generate(folder, join(temporary, folder));
-  const expected = contents(join(temporary, folder));
+function outdatedFiles(key, temporary) {
+  const { out } = schemas[key];
+  generate(key, join(temporary, key));
+  const expected = contents(join(temporary, key));
   const actual = contents(out);
   return [...new Set([...expected.keys(), ...actual.keys()])]
     .filter((file) => expected.get(file) !== actual.get(file))
@@ -63,7 +65,7 @@ function outdatedFiles(folder, temporary) {
 if (process.argv.includes('--check')) {
   const temporary = mkdtempSync(join(tmpdir(), 'protogate-generate-'));
   try {
-    const outdated = Object.keys(schemas).flatMap((folder) => outdatedFiles(folder, temporary));
+    const outdated = Object.keys(schemas).flatMap((key) => outdatedFiles(key, temporary));
     for (const file of outdated) console.error(`${file} does not match proto/`);
     if (outdated.length > 0) {
       console.error('run: npm run generate');
@@ -73,9 +75,9 @@ if (process.argv.includes('--check')) {
     rmSync(temporary, { recursive: true, force: true });
   }
 } else {
-  for (const [folder, { out }] of Object.entries(schemas)) {
+  for (const [key, { out }] of Object.entries(schemas)) {
     rmSync(out, { recursive: true, force: true });
-    generate(folder, out);
+    generate(key, out);
   }
   for (const args of ownGenerated)
     execFileSync(process.execPath, ['--import', 'tsx', 'src/cli/main.ts', 'gen', ...args, '--import-extension', 'ts'], {

@@ -17,9 +17,6 @@ export type {
 } from './gateway/api/cluster-client.ts';
 export type { PartStatus, ReadinessReport } from './gateway/api/readiness.ts';
 export * from './gateway/index.ts';
-export * from './gateway/persistence/index.ts';
-export { type Reminder, Reminders, type ReminderTime } from './gateway/reminders.ts';
-export { remindersKind } from './gateway/reminders-kind.ts';
 export * from './member/actor/index.ts';
 export {
   addressOf,
@@ -97,4 +94,7 @@ export {
   type TlsOptions,
   type Transport,
 } from './member/remote/index.ts';
+export * from './member/state/index.ts';
+export { type Reminder, Reminders, type ReminderTime } from './member/state/reminders.ts';
+export { remindersKind } from './member/state/reminders-kind.ts';
 export { wire } from './member/wire/index.ts';

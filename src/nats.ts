@@ -7,4 +7,4 @@ export {
   type PublishResult,
 } from './gateway/nats/client/connection.ts';
 export type { NatsCredentials, NatsTarget, NatsTls } from './gateway/nats/client/dial-options.ts';
-export { type Durability, NatsStore, type NatsStoreOptions } from './gateway/persistence/nats-store.ts';
+export { type Durability, NatsStore, type NatsStoreOptions } from './gateway/nats/nats-store.ts';

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { ProtogateError } from '../common/errors.ts';
 import { writeJson } from '../common/output.ts';
+import { loadSchemas } from '../gateway/checks/schemas.ts';
 import {
   ConfigError,
   configShape,
@@ -11,7 +12,6 @@ import {
   loadConfig,
   tlsSections,
 } from '../gateway/config/index.ts';
-import { loadSchemas } from '../gateway/config-schemas.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit } from './exit.ts';
 import { type ConfigOptions, configFile, configSources, withConfigOptions } from './options.ts';

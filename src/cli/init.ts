@@ -8,7 +8,7 @@ import { toError } from '../common/errors.ts';
 import { printable, shellWord, writeJson } from '../common/output.ts';
 import { isFree } from '../common/port.ts';
 import { within } from '../common/time-limit.ts';
-import { KindDirectory } from '../gateway/kind-directory.ts';
+import { KindDirectory } from '../gateway/clusters/kind-directory.ts';
 import { Schemas } from '../gateway/schemas/schemas.ts';
 import { ClusterTopology } from '../member/cluster/index.ts';
 import { type FoundCluster, findClusters, isPlainName } from '../member/providers/consul/clusters.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { printable, printableJson } from '../common/output.ts';
-import type { TappedCall } from '../gateway/api/call-tap.ts';
+import type { TappedCall } from '../gateway/telemetry/call-tap.ts';
 import type { CliContext } from './context.ts';
 import { readEvents } from './gateway-client.ts';
 import { type ClientOptions, gatewayOf, withClientOptions } from './options.ts';

@@ -5,7 +5,7 @@ import type { GatewayDependencies, RunningGateway } from './contract.ts';
 
 export type { ConfigSources, GatewayConfig, LoadedConfig } from './config/index.ts';
 export type { GatewayAddresses, GatewayDependencies, RunningGateway } from './contract.ts';
-export type { HostModule } from './hosted-kinds.ts';
+export type { HostModule } from './hosting/host-module.ts';
 
 /**
  * Loads a configuration. Flags override the environment, which overrides the file, which overrides the defaults.

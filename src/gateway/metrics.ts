@@ -1,12 +1,12 @@
 import type { Registry } from 'prom-client';
 import type { RemoteStats } from '../member/remote/index.ts';
-import { readCounter, readGauge } from './api/metrics.ts';
 import { partsOf, type ReadinessReport } from './api/readiness.ts';
-import type { Certificates } from './certificates.ts';
-import type { LiveSchemas } from './live-schemas.ts';
-import type { Membership } from './membership.ts';
+import type { Membership } from './clusters/membership.ts';
+import type { Certificates } from './config/certificates.ts';
 import type { IngestionCounts, StreamIngestion } from './nats/index.ts';
-import type { Streams } from './streams.ts';
+import type { LiveSchemas } from './schemas/live-schemas.ts';
+import type { Streams } from './streams/streams.ts';
+import { readCounter, readGauge } from './telemetry/metrics.ts';
 
 /** Names without `protogate_remote_` and `_total`. */
 const TRAFFIC: { readonly [K in keyof RemoteStats]: readonly [name: string, help: string] } = {

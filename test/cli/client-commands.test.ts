@@ -13,7 +13,7 @@ import { isInstalled } from '../../src/cli/command-name.ts';
 import { offersOf } from '../../src/cli/kinds.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
 import { makeCertificate, noOpenssl } from '../certificate.ts';
-import { startHttpApi } from '../gateway/http/start-http-api.ts';
+import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 import { callerOf, hosting } from '../gateway/kinds.ts';
 import { run, spawnCli, start, startInShell } from './run.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, it } from 'node:test';
 import { promisify } from 'node:util';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
-import { startHttpApi } from '../gateway/http/start-http-api.ts';
+import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 import { run } from './run.ts';
 
 const { http, clusters, url } = await startHttpApi();

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
 import type { KindInfo } from '../../src/gateway/api/cluster-client.ts';
-import { describeKind } from '../../src/gateway/kind-description.ts';
+import { describeKind } from '../../src/gateway/clusters/kind-description.ts';
 import { exampleOf } from '../../src/gateway/transcode/example.ts';
-import { startHttpApi } from '../gateway/http/start-http-api.ts';
+import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 import { schemas } from '../gateway/transcode/orders.ts';
 import { run } from './run.ts';
 

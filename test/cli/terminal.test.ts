@@ -6,7 +6,7 @@ import type { CliContext } from '../../src/cli/context.ts';
 import type { KindInfo, MemberInfo } from '../../src/gateway/api/cluster-client.ts';
 import type { DeadLetters } from '../../src/gateway/api/dead-letters.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
-import { startHttpApi } from '../gateway/http/start-http-api.ts';
+import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 import { run } from './run.ts';
 
 const reason = 'the grain rejected the call, because the customer has not paid the last three invoices';

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { runProcess } from '../../src/cli/run-process.ts';
 import type { StartGateway } from '../../src/gateway/contract.ts';
-import { startHttpApi } from '../gateway/http/start-http-api.ts';
+import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 
 // `protogate up` with a gateway that has only an HTTP API.
 // GATEWAY=incomplete: one cluster is joined a second later than the other.

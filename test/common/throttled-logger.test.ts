@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { ThrottledLogger } from '../../src/common/throttled-logger.ts';
-import { recordingLogger } from '../gateway/nats/echo-client.ts';
+import { recordingLogger } from '../gateway/nats-api/echo-client.ts';
 
 it('logs one line per key and interval, with the number of lines dropped since the last one', () => {
   let now = 0;

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { GatewayState } from '../../src/gateway/dashboard/gateway-state.ts';
-import { PAGE_HEADERS, readDashboardFiles } from '../../src/gateway/http/dashboard-files.ts';
+import { PAGE_HEADERS, readDashboardFiles } from '../../src/gateway/http-api/dashboard-files.ts';
 
 const DOCTOR = '# Doctor\n\n## PG305\n\n**No member is blocked.** Restart:\n\n- _a Go member_: `kill`, see [PG205](#pg205)\n\n## PG306\n';
 

@@ -1,10 +1,10 @@
 import { Turns } from '../../src/gateway/api/turns.ts';
+import { GrainCaller } from '../../src/gateway/clusters/grain-caller.ts';
+import { KindDirectory } from '../../src/gateway/clusters/kind-directory.ts';
+import type { Membership } from '../../src/gateway/clusters/membership.ts';
 import type { LimitsConfig } from '../../src/gateway/config/index.ts';
 import type { Offer } from '../../src/gateway/federation/offers.ts';
-import { GrainCaller } from '../../src/gateway/grain-caller.ts';
-import { KindDirectory } from '../../src/gateway/kind-directory.ts';
-import type { LiveSchemas } from '../../src/gateway/live-schemas.ts';
-import type { Membership } from '../../src/gateway/membership.ts';
+import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
 import type { Transcoder } from '../../src/gateway/transcode/transcode.ts';
 import { ClusterTopology } from '../../src/member/cluster/index.ts';
 

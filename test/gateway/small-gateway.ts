@@ -7,7 +7,7 @@ import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 import { loadConfig, type RunningGateway, startGateway } from '../../src/index.ts';
 import { ConsulServer, NatsServer } from '../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
-import { recordingLogger } from './nats/echo-client.ts';
+import { recordingLogger } from './nats-api/echo-client.ts';
 
 /** Starts a gateway with the kinds of a module, its own Consul and NATS servers, and a NATS client. */
 export async function startSmallGateway(

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { MemoryStore } from '../../src/gateway/persistence/index.ts';
-import { Reminders } from '../../src/gateway/reminders.ts';
-import { remindersKind } from '../../src/gateway/reminders-kind.ts';
 import { ConsulServer, eventually, Peer, type PeerKind, skipWithout } from '../../src/kit/testkit/index.ts';
 import { type Actor, type Context, EncodedMessage, Stopped } from '../../src/member/actor/index.ts';
 import { Cluster, type ClusterInit, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { MemoryStore } from '../../src/member/state/index.ts';
+import { Reminders } from '../../src/member/state/reminders.ts';
+import { remindersKind } from '../../src/member/state/reminders-kind.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
 import { unexpectedErrorsOf } from './peer-log.ts';
 

@@ -1,7 +1,7 @@
 import type { DescService } from '@bufbuild/protobuf';
 import { silentLogger } from '../../common/logger.ts';
 import { Schemas } from '../../gateway/schemas/schemas.ts';
-import type { UnaryMethod } from '../../member/cluster/grain-service.ts';
+import type { UnaryMethod } from '../../member/cluster/calls/grain-service.ts';
 import { Cluster, type ClusterKind, defineGrain, GrainClient } from '../../member/cluster/index.ts';
 import { type FixedMember, fixed } from '../../member/providers/static/index.ts';
 

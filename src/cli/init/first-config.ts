@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 import { printable } from '../../common/output.ts';
-import { findSchemaConflicts } from '../../gateway/config-schemas.ts';
+import { findSchemaConflicts } from '../../gateway/checks/schemas.ts';
 import { shortNameOf } from '../../gateway/schemas/schema-source.ts';
 import type { Schemas } from '../../gateway/schemas/schemas.ts';
 import { type DialectName, dialects } from '../../member/dialects/index.ts';

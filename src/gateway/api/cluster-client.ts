@@ -145,7 +145,7 @@ export interface ClusterClient {
    * Returns the full name of a hosted kind for its full or short name. Returns undefined when no kind or several kinds match. Never throws.
    */
   kindNamed(name: string, membership?: string): string | undefined;
-  /** Whether the name in an access rule means the called kind. Returns undefined while this is not known (`gateway/kind-names.ts`). */
+  /** Whether the name in an access rule means the called kind. Returns undefined while this is not known (`gateway/clusters/kind-names.ts`). */
   ruleMeans(name: string, called: string, membership?: string): boolean | undefined;
   members(): readonly MemberInfo[];
 }

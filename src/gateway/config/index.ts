@@ -1,5 +1,5 @@
+export { type ConfigSources, type LoadedConfig, loadConfig } from '../load-config.ts';
 export { decisiveCertificate, findExpiredCertificates, readTlsFiles, type TlsSection, tlsSections } from './credential-files.ts';
-export { type ConfigSources, type LoadedConfig, loadConfig } from './load.ts';
 export { type ConfigEntry, describeConfig } from './print.ts';
 export { ConfigError, type ConfigProblem, formatOrigin, formatProblem, type Origin } from './problem.ts';
 export type {

@@ -1,6 +1,6 @@
 import { Secret } from '../../common/secret.ts';
 import { formatDuration, formatSize } from '../../common/units.ts';
-import type { LoadedConfig } from './load.ts';
+import type { LoadedConfig } from '../load-config.ts';
 import { formatPath, type Path } from './path.ts';
 import type { Origin } from './problem.ts';
 import { configShape, type Shape, shapeAt } from './shape.ts';

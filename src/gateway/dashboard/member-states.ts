@@ -1,5 +1,5 @@
 import type { MemberInfo } from '../api/cluster-client.ts';
-import type { Membership } from '../membership.ts';
+import type { Membership } from '../clusters/membership.ts';
 import type { MemberState } from './gateway-state.ts';
 
 /** How long a lost member stays in the list, in ms. */

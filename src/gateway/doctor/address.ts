@@ -9,9 +9,9 @@ import { within } from '../../common/time-limit.ts';
 import { GrpcTransport } from '../../member/remote/index.ts';
 import { GO_MEMBER_ID, PeerForms } from '../../member/remote/peer-form.ts';
 import type { ReadinessReport } from '../api/readiness.ts';
+import type { Membership } from '../clusters/membership.ts';
 import { formatHostPort, type GatewayConfig, type HostPort } from '../config/index.ts';
-import type { Membership } from '../membership.ts';
-import { clusterOptions } from '../membership-options.ts';
+import { clusterOptions } from '../config/membership-options.ts';
 import { examineCertificates } from './certificate.ts';
 import type { Check, Finding, Subject } from './check.ts';
 

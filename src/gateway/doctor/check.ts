@@ -1,9 +1,9 @@
 import type { RecentProblem } from '../../common/recent-problems.ts';
-import type { Certificates } from '../certificates.ts';
+import type { Membership } from '../clusters/membership.ts';
+import type { Certificates } from '../config/certificates.ts';
 import type { ConfigEntry, GatewayConfig } from '../config/index.ts';
-import type { LiveSchemas } from '../live-schemas.ts';
-import type { Membership } from '../membership.ts';
 import type { NatsConnection } from '../nats/index.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { Contact } from './contacts.ts';
 import type { PodReader } from './pods.ts';
 

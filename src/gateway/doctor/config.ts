@@ -1,6 +1,6 @@
 import { VERSION } from '../../common/version.ts';
+import { findSchemaConflicts } from '../checks/schemas.ts';
 import { ConfigError, formatProblem } from '../config/index.ts';
-import { findSchemaConflicts } from '../config-schemas.ts';
 import type { Check, DoctorReport, Finding } from './check.ts';
 import { problemIn } from './finding.ts';
 

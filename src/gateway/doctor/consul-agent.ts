@@ -1,6 +1,6 @@
 import { ConsulAgent } from '../../member/providers/consul/agent.ts';
 import type { MembershipConfig } from '../config/index.ts';
-import { consulTarget } from '../membership-options.ts';
+import { consulTarget } from '../config/membership-options.ts';
 import type { Subject } from './check.ts';
 
 /** Time limit of a call to Consul, in ms. */

@@ -2,14 +2,14 @@ import { connect as connectTls } from 'node:tls';
 import { toError } from '../../common/errors.ts';
 import { withTimeLimit } from '../../common/time-limit.ts';
 import { PID } from '../../member/actor/index.ts';
-import { hasActor } from '../../member/cluster/has-actor.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
-import { hostAndPortOf, isClientId } from '../../member/cluster/member.ts';
+import { hasActor } from '../../member/cluster/liveness/has-actor.ts';
+import { hostAndPortOf, isClientId } from '../../member/cluster/members/member.ts';
 import { isClusterDialect } from '../../member/dialects/index.ts';
 import { dialectOf, isPassing, membersIn } from '../../member/providers/consul/entries.ts';
 import { listingOf } from '../../member/providers/kubernetes/listing.ts';
 import type { WireForm } from '../../member/wire/index.ts';
-import type { Membership } from '../membership.ts';
+import type { Membership } from '../clusters/membership.ts';
 import type { Subject } from './check.ts';
 import { withAgent } from './consul-agent.ts';
 

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { toError } from '../../common/errors.ts';
 import { orAborted, withTimeLimit } from '../../common/time-limit.ts';
 import { VERSION } from '../../common/version.ts';
-import type { Membership } from '../membership.ts';
+import type { Membership } from '../clusters/membership.ts';
 import { addressChecks } from './address.ts';
 import { certificateChecks } from './certificate.ts';
 import { type Check, type CheckResult, type DoctorReport, type Finding, type Gap, type Group, NotChecked, type Subject } from './check.ts';

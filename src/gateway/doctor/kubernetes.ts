@@ -1,7 +1,7 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { formatDuration } from '../../common/units.ts';
 import { addressOf } from '../../member/cluster/index.ts';
-import { listedIdOf } from '../../member/cluster/member.ts';
+import { listedIdOf } from '../../member/cluster/members/member.ts';
 import type { ClusterDialect } from '../../member/dialects/index.ts';
 import { clusterIn, hasSecondId, portIn } from '../../member/providers/kubernetes/labels.ts';
 import { checkDialect, describeEmptyCluster, type Listing, listingOf, type PodMember } from '../../member/providers/kubernetes/listing.ts';

@@ -1,10 +1,10 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulHttp } from '../../member/providers/consul/http.ts';
-import { consulTarget } from '../membership-options.ts';
-import { endOfLife, fixedRelease } from '../node-version.ts';
+import { consulTarget } from '../config/membership-options.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { type CpuLimit, readCpuLimit } from './cpu-limit.ts';
+import { endOfLife, fixedRelease } from './node-version.ts';
 
 /** How long the event loop is observed, in ms. */
 const OBSERVED_MS = 1000;

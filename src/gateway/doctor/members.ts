@@ -1,11 +1,11 @@
 import { formatDuration } from '../../common/units.ts';
 import { addressOf } from '../../member/cluster/index.ts';
-import { lookupOf } from '../../member/cluster/lookup-choice.ts';
-import { hostAndPortOf } from '../../member/cluster/member.ts';
+import { hostAndPortOf } from '../../member/cluster/members/member.ts';
+import { lookupOf } from '../../member/cluster/placement/lookup-choice.ts';
 import { isClusterDialect, type LookupName } from '../../member/dialects/index.ts';
 import { GO_MEMBER_ID } from '../../member/remote/peer-form.ts';
+import type { Membership } from '../clusters/membership.ts';
 import type { MembershipConfig } from '../config/index.ts';
-import type { Membership } from '../membership.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { remedyFor } from './connection.ts';
 import type { Contact } from './contacts.ts';

@@ -1,8 +1,8 @@
 import type { ProgramConfig } from '../config/index.ts';
+import { ProgramSubject } from '../config/program-subject.ts';
 import { jetstreamErrorCode, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from '../nats/client/errors.ts';
 import type { JetStreamManager } from '../nats/client/jetstream.ts';
-import { bucketTtlProblem } from '../persistence/nats-store.ts';
-import { ProgramSubject } from '../programs/subject.ts';
+import { bucketTtlProblem } from '../nats/nats-store.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { problemIn } from './finding.ts';
 

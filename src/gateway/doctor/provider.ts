@@ -1,5 +1,5 @@
+import type { Membership } from '../clusters/membership.ts';
 import type { MembershipConfig } from '../config/index.ts';
-import type { Membership } from '../membership.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 
 export interface CheckedMembership {

@@ -1,6 +1,6 @@
+import type { Membership } from '../clusters/membership.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import { isMemberIn } from '../config/role.ts';
-import type { Membership } from '../membership.ts';
 import type { Finding, Subject } from './check.ts';
 
 /** Whether this gateway is a member of the cluster, or will be one when it starts. Other processes then depend on it. */

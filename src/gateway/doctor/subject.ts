@@ -2,12 +2,12 @@ import { setMaxListeners } from 'node:events';
 import { silentLogger } from '../../common/logger.ts';
 import { isFree } from '../../common/port.ts';
 import { within } from '../../common/time-limit.ts';
-import { Certificates } from '../certificates.ts';
+import { Membership } from '../clusters/membership.ts';
+import { Certificates } from '../config/certificates.ts';
 import type { GatewayConfig, MembershipConfig } from '../config/index.ts';
-import { LiveSchemas } from '../live-schemas.ts';
-import { Membership } from '../membership.ts';
 import { BucketFiles, NatsConnection } from '../nats/index.ts';
-import { natsOptions } from '../nats-options.ts';
+import { natsOptions } from '../nats-api/nats-options.ts';
+import { LiveSchemas } from '../schemas/live-schemas.ts';
 import { Transcoder } from '../transcode/transcode.ts';
 import type { Subject } from './check.ts';
 

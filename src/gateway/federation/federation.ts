@@ -2,8 +2,8 @@ import type { Registry } from 'prom-client';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { Member } from '../../member/cluster/index.ts';
-import { readGauge } from '../api/metrics.ts';
-import type { Membership } from '../membership.ts';
+import type { Membership } from '../clusters/membership.ts';
+import { readGauge } from '../telemetry/metrics.ts';
 import { conflictingMembers, describeConflict, describeLeft, gatewaysOf, hostsOf, type Offer, type Offers } from './offers.ts';
 
 /** A withheld kind is offered when no member has hosted it for this time, in ms. Members that host it may only be restarting. */

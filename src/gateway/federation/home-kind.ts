@@ -16,10 +16,10 @@ import {
 import type { ClusterRequestOptions } from '../../member/cluster/index.ts';
 import { lookupError } from '../../member/dialects/index.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
-import type { KindDirectory } from '../kind-directory.ts';
-import { kindsNamed, onlyKind } from '../kind-names.ts';
-import type { LiveSchemas } from '../live-schemas.ts';
-import { isEviction, type Membership } from '../membership.ts';
+import type { KindDirectory } from '../clusters/kind-directory.ts';
+import { kindsNamed, onlyKind } from '../clusters/kind-names.ts';
+import { isEviction, type Membership } from '../clusters/membership.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { SchemaService } from '../schemas/schemas.ts';
 
 /** Pause before the next attempt to locate an actor, in ms. */

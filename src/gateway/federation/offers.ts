@@ -4,15 +4,15 @@ import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { addressOf, type ClusterKind, type Member } from '../../member/cluster/index.ts';
 import { type Dialect, dialects } from '../../member/dialects/index.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
-import type { ApiMetrics } from '../api/metrics.ts';
+import { keyOf } from '../checks/federation.ts';
+import type { Membership } from '../clusters/membership.ts';
+import { homeClusterOf, offerMarker } from '../clusters/offer-marker.ts';
 import { ConfigError, type FederationConfig, type GatewayConfig } from '../config/index.ts';
-import type { LiveSchemas } from '../live-schemas.ts';
-import type { Membership } from '../membership.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import type { ApiMetrics } from '../telemetry/metrics.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import { FederatedActor, type OfferedKind } from './federated-actor.ts';
 import { HomeKind } from './home-kind.ts';
-import { homeClusterOf, offerMarker } from './offer-marker.ts';
-import { keyOf } from './problems.ts';
 import { Translation } from './translation.ts';
 
 /** A proxy can stop soon, because it has no state. */

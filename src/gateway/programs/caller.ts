@@ -4,10 +4,10 @@ import { excerpt } from '../../common/excerpt.ts';
 import type { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { DeadLetterResponse, EncodedMessage, type Headers, type PID } from '../../member/actor/index.ts';
 import { type ClusterInit, GrainError } from '../../member/cluster/index.ts';
-import type { OutcomeCode } from '../api/call-counts.ts';
-import type { Series } from '../api/series-histogram.ts';
-import type { CallSpan, Tracing } from '../api/tracing.ts';
-import { errorForMembers } from './program-error.ts';
+import { errorForMembers } from '../clusters/reply-errors.ts';
+import type { OutcomeCode } from '../telemetry/call-counts.ts';
+import type { Series } from '../telemetry/series-histogram.ts';
+import type { CallSpan, Tracing } from '../telemetry/tracing.ts';
 
 /** Records the calls of one program. */
 export interface Observers {

@@ -1,8 +1,8 @@
 import type { ByteBudget } from '../../common/byte-budget.ts';
 import { ProtogateError } from '../../common/errors.ts';
-import { NEW, type Persistence, type StateKey } from '../persistence/index.ts';
-import { conflict } from '../persistence/persistence.ts';
-import { nameOf } from '../persistence/state-key.ts';
+import { NEW, type Persistence, type StateKey } from '../../member/state/index.ts';
+import { conflict } from '../../member/state/persistence.ts';
+import { nameOf } from '../../member/state/state-key.ts';
 import { parseJson } from '../transcode/json-text.ts';
 
 /** The parts that the states of one program share. */

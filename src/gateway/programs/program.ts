@@ -7,19 +7,19 @@ import { CallCapacity } from '../api/call-capacity.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import type { Turns } from '../api/turns.ts';
+import { errorInReply } from '../clusters/reply-errors.ts';
 import type { LimitsConfig, ProgramConfig } from '../config/index.ts';
+import { ProgramSubject } from '../config/program-subject.ts';
 import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
 import { withPassedEntry } from '../federation/passed-entries.ts';
-import type { LiveSchemas } from '../live-schemas.ts';
 import { headerProblem, type Message, noReply, type Requester } from '../nats/index.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import { Conversions } from './conversions.ts';
 import { readEnvelope, writeEnvelope } from './envelope.ts';
-import { errorInReply } from './program-error.ts';
 import type { ProgramState, Snapshot } from './program-state.ts';
 import { callHeaders, type HeaderList, requestHeaders } from './request-headers.ts';
-import { ProgramSubject } from './subject.ts';
 
 /** Maximum total size of the replies that wait for their conversion, or until their state is stored. */
 const MAX_REPLY_BYTES = 256 * 1024 ** 2;

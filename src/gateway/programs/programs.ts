@@ -7,13 +7,13 @@ import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { until } from '../../common/time-limit.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
 import { dialects } from '../../member/dialects/index.ts';
-import { DURATION_BOUNDS_MS } from '../api/call-counts.ts';
-import { SeriesHistogram } from '../api/series-histogram.ts';
-import type { Tracing } from '../api/tracing.ts';
+import { programMarker } from '../clusters/program-marker.ts';
 import type { GatewayConfig, ProgramConfig } from '../config/index.ts';
 import { type NatsConnection, Requester } from '../nats/index.ts';
-import { NatsStore } from '../persistence/nats-store.ts';
-import { programMarker } from './marker.ts';
+import { NatsStore } from '../nats/nats-store.ts';
+import { DURATION_BOUNDS_MS } from '../telemetry/call-counts.ts';
+import { SeriesHistogram } from '../telemetry/series-histogram.ts';
+import type { Tracing } from '../telemetry/tracing.ts';
 import { Program, type ProgramOptions } from './program.ts';
 import { ProgramActor, type ProgramKind } from './program-actor.ts';
 

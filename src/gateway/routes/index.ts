@@ -1,4 +1,4 @@
+export { constantOf, findSchemaProblems } from '../checks/route-schemas.ts';
+export { findRouteProblems, findTargetProblems, type RouteContext } from '../checks/routes.ts';
 export { SubjectPattern } from '../nats/subject-pattern.ts';
 export { compileRoute, type Route } from './route.ts';
-export { findRouteProblems, findTargetProblems, type RouteContext } from './route-problems.ts';
-export { constantOf, findSchemaProblems } from './schema-check.ts';

@@ -2,7 +2,7 @@ import { apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import type { EncodedMessage } from '../../member/actor/index.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { explainUnreadable } from '../api/unreadable-body.ts';
-import type { LiveSchemas } from '../live-schemas.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import { readExactJson } from './exact-json.ts';
 import { DOTNET_JSON, whyNotProtobuf } from './foreign-message.ts';

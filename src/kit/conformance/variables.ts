@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { hostAndPortOf } from '../../member/cluster/member.ts';
+import { hostAndPortOf } from '../../member/cluster/members/member.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import type { ExaminedNode } from './examined-node.ts';
 import type { KitNode } from './kit-node.ts';

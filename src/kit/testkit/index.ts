@@ -1,4 +1,4 @@
-export { MemoryStore } from '../../gateway/persistence/index.ts';
+export { MemoryStore } from '../../member/state/index.ts';
 export { ConsulServer, type ConsulServerOptions } from './consul.ts';
 export { type EventuallyOptions, eventually } from './eventually.ts';
 export { freePort } from './free-port.ts';

@@ -1,5 +1,5 @@
-import { MemoryStore, type Persistence } from '../../gateway/persistence/index.ts';
 import { Cluster, type ClusterOptions } from '../../member/cluster/index.ts';
+import { MemoryStore, type Persistence } from '../../member/state/index.ts';
 import { Activity } from './activity.ts';
 import { ManualClock } from './manual-clock.ts';
 import { MemoryDirectory } from './memory-directory.ts';

@@ -1,6 +1,6 @@
+import { type ClusterKind, kindName } from './activations/kind.ts';
 import type { Cluster } from './cluster.ts';
-import { type ClusterKind, kindName } from './kind.ts';
-import { ClusterTopology } from './topology.ts';
+import { ClusterTopology } from './members/topology.ts';
 
 /** Interval of the checks, in ms. An activation can end at any time, for example when its store fails. */
 const CHECK_INTERVAL_MS = 5000;

@@ -6,15 +6,15 @@ import type { ActorSystem } from '../actor/actor-system.ts';
 import { PID } from '../actor/pid.ts';
 import type { ActivationFinder, ClusterDialect, LookupName, LookupResult, PeekResult } from '../dialects/index.ts';
 import type { Remote } from '../remote/remote.ts';
-import { hasActor } from './has-actor.ts';
-import { factoryOf, lookupOf, noReply } from './lookup-choice.ts';
-import { addressOf, type Member } from './member.ts';
-import type { MemberList } from './member-list.ts';
-import { MemberPings } from './member-pings.ts';
-import { pick } from './pick.ts';
-import { logUnreachable } from './reachability.ts';
-import { SilentMembers } from './silent-members.ts';
-import type { ClusterTopology } from './topology.ts';
+import { hasActor } from './liveness/has-actor.ts';
+import { MemberPings } from './liveness/member-pings.ts';
+import { logUnreachable } from './liveness/reachability.ts';
+import { SilentMembers } from './liveness/silent-members.ts';
+import { addressOf, type Member } from './members/member.ts';
+import type { MemberList } from './members/member-list.ts';
+import { pick } from './members/pick.ts';
+import type { ClusterTopology } from './members/topology.ts';
+import { factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
 
 /** Number of members that are asked at the same time. In most clusters, these are all. */
 const MAX_ASKED = 20;

@@ -6,10 +6,10 @@ import type { ActorMetrics } from '../actor/metrics.ts';
 import type { Telemetry } from '../actor/telemetry.ts';
 import type { ClusterDialect, Dialect, DialectName, LookupName, MemberStrategy } from '../dialects/index.ts';
 import type { RemoteOptions } from '../remote/remote.ts';
-import type { ClusterKind } from './kind.ts';
-import type { Member } from './member.ts';
-import type { Persistence } from './persistence.ts';
-import type { ProviderFactory } from './provider.ts';
+import type { ClusterKind } from './activations/kind.ts';
+import type { Persistence } from './activations/persistence.ts';
+import type { Member } from './members/member.ts';
+import type { ProviderFactory } from './members/provider.ts';
 import type { SubscriberStore } from './pub-sub/subscriber-store.ts';
 
 export interface ClusterOptions {

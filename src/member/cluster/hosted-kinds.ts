@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import type { Dialect } from '../dialects/index.ts';
-import { deduplicating } from './deduplication.ts';
-import { type ClusterKind, kindName } from './kind.ts';
+import { deduplicating } from './activations/deduplication.ts';
+import { type ClusterKind, kindName } from './activations/kind.ts';
 import type { PubSub } from './pub-sub/pub-sub.ts';
 
 export interface HostedKindsOptions {

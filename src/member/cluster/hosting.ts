@@ -12,19 +12,19 @@ import {
   type PeekResult,
 } from '../dialects/index.ts';
 import type { Remote } from '../remote/remote.ts';
-import { Activations } from './activations.ts';
-import type { Broadcast } from './broadcast.ts';
+import { Activations } from './activations/activations.ts';
+import type { ClusterInit } from './activations/kind.ts';
+import type { PidCache } from './calls/pid-cache.ts';
 import type { ClusterOptions } from './cluster-options.ts';
-import { Coordination } from './coordination.ts';
+import type { Broadcast } from './gossip/broadcast.ts';
+import { Coordination } from './gossip/coordination.ts';
 import { hostedKinds } from './hosted-kinds.ts';
-import type { ClusterInit } from './kind.ts';
-import { LookupChoice } from './lookup-choice.ts';
-import type { Member } from './member.ts';
-import type { MemberList } from './member-list.ts';
-import type { PidCache } from './pid-cache.ts';
+import type { Member } from './members/member.ts';
+import type { MemberList } from './members/member-list.ts';
+import type { Suspension } from './members/suspension.ts';
+import type { ClusterTopology } from './members/topology.ts';
+import { LookupChoice } from './placement/lookup-choice.ts';
 import type { PubSub } from './pub-sub/pub-sub.ts';
-import type { Suspension } from './suspension.ts';
-import type { ClusterTopology } from './topology.ts';
 
 export interface HostingDeps {
   readonly system: ActorSystem;

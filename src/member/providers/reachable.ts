@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { addressOf, type Member } from '../cluster/member.ts';
+import { addressOf, type Member } from '../cluster/members/member.ts';
 
 type Listener = Pick<Member, 'host' | 'port'>;
 

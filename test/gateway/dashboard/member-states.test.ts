@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { MemberStates } from '../../../src/gateway/dashboard/member-states.ts';
-import type { Membership } from '../../../src/gateway/membership.ts';
 
 it('shows lost members for an hour, but not this gateway and members that were restarted', (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1000 });

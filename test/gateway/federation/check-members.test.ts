@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { ApiMetrics } from '../../../src/gateway/api/metrics.ts';
+import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
+import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
 import { Federation } from '../../../src/gateway/federation/federation.ts';
 import { Offers } from '../../../src/gateway/federation/offers.ts';
-import { KindDirectory } from '../../../src/gateway/kind-directory.ts';
-import type { LiveSchemas } from '../../../src/gateway/live-schemas.ts';
-import type { Membership } from '../../../src/gateway/membership.ts';
+import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
+import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
 import { ClusterTopology, type Member } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 

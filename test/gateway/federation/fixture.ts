@@ -16,7 +16,7 @@ import {
   startGateway,
 } from '../../../src/index.ts';
 import { ConsulServer, eventually } from '../../../src/kit/testkit/index.ts';
-import { recordingLogger } from '../nats/echo-client.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
 
 /** The kinds of proto/demo, written in TypeScript. */
 export const hello = defineGrain({ service: Hello, create: ({ cluster }) => ({ sayHello: ({ name }) => greeting(name, cluster) }) });

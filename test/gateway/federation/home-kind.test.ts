@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
+import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { HomeKind } from '../../../src/gateway/federation/home-kind.ts';
-import { KindDirectory } from '../../../src/gateway/kind-directory.ts';
-import type { LiveSchemas } from '../../../src/gateway/live-schemas.ts';
-import type { Membership } from '../../../src/gateway/membership.ts';
+import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { PID } from '../../../src/member/actor/index.ts';
 import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { csharp, type Dialect, go } from '../../../src/member/dialects/index.ts';

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { headers } from 'nats';
 import { BucketFiles, NatsConnection } from '../../../src/gateway/nats/index.ts';
-import { NatsStore } from '../../../src/gateway/persistence/nats-store.ts';
-import { NEW } from '../../../src/gateway/persistence/persistence.ts';
+import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
-import { recordingLogger } from './echo-client.ts';
+import { NEW } from '../../../src/member/state/persistence.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
 
 const logger = recordingLogger();
 let server: NatsServer;

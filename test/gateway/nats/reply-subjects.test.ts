@@ -6,7 +6,7 @@ import { it } from 'node:test';
 import { connect } from 'nats';
 import { NatsConnection, ReplySubjects } from '../../../src/gateway/nats/index.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
-import { EchoClient, grainBridge, recordingLogger } from './echo-client.ts';
+import { EchoClient, grainBridge, recordingLogger } from '../nats-api/echo-client.ts';
 
 it('replies can go to any inbox, but not to a subject that the gateway uses', () => {
   const replies = new ReplySubjects({ prefix: 'actors' });

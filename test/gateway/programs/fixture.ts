@@ -14,7 +14,7 @@ import {
   startGateway,
 } from '../../../src/index.ts';
 import { ConsulServer, eventually, NatsServer, type NatsServerOptions } from '../../../src/kit/testkit/index.ts';
-import { recordingLogger } from '../nats/echo-client.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
 
 export const SCHEMAS = join(PACKAGE_FOLDER, 'proto/demo');
 type Fields = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { ActorSystem, EncodedMessage, loadConfig, Props, Remote, type RunningGateway, startGateway } from '../../../src/index.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
-import { recordingLogger } from '../nats/echo-client.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 

@@ -7,7 +7,7 @@ import { connect, headers, type NatsConnection } from 'nats';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { Cluster, consul as consulProvider, EncodedMessage, loadConfig, type RunningGateway, startGateway } from '../../../src/index.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { recordingLogger } from '../nats/echo-client.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const TYPE = 'hello.HelloRequest';

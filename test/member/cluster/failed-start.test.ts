@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { EventLog, jsonCodec, MemoryStore, NEW, StoredState } from '../../../src/gateway/persistence/index.ts';
 import { eventually, TestCluster } from '../../../src/kit/testkit/index.ts';
 import { type ClusterInit, GrainError } from '../../../src/member/cluster/index.ts';
+import { EventLog, jsonCodec, MemoryStore, NEW, StoredState } from '../../../src/member/state/index.ts';
 import { OrderDeskClient, OrderDeskGrainBase, OrderDeskKind } from '../../codegen/gen/shop/order_grain.ts';
 
 const store = new MemoryStore();

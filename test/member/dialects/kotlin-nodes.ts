@@ -13,8 +13,8 @@ import {
   Terminated,
   Watch,
 } from '../../../src/member/actor/index.ts';
-import { addressOf, type Member } from '../../../src/member/cluster/member.ts';
-import { MemberList } from '../../../src/member/cluster/member-list.ts';
+import { addressOf, type Member } from '../../../src/member/cluster/members/member.ts';
+import { MemberList } from '../../../src/member/cluster/members/member-list.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 import { ActorPidRequest, ActorPidResponse } from '../../../src/member/remote/spawn-messages.ts';
 import { LinesLogger } from '../providers/lines-logger.ts';

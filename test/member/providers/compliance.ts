@@ -9,7 +9,7 @@ export interface TestSetup {
   node(options?: { readonly kinds?: readonly string[]; readonly port?: number }): Promise<TestNode>;
 }
 
-/** The tests that every provider must pass (src/member/cluster/provider.ts). */
+/** The tests that every provider must pass (src/member/cluster/members/provider.ts). */
 export function providerCompliance(name: string, newSetup: (t: TestContext) => Promise<TestSetup>): void {
   async function nodes(t: TestContext, count: number): Promise<TestNode[]> {
     const setup = await newSetup(t);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Member } from '../../../src/member/cluster/member.ts';
+import type { Member } from '../../../src/member/cluster/members/member.ts';
 import { MemberView } from '../../../src/member/providers/consul/member-view.ts';
 
 const member = (id: string, port = id.charCodeAt(0)): Member => ({ id, host: 'h', port, kinds: [] });

@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test';
-import type { Identify } from '../../../src/member/cluster/provider.ts';
+import type { Identify } from '../../../src/member/cluster/members/provider.ts';
 import { type ClusterDialect, csharp } from '../../../src/member/dialects/index.ts';
 import { type KubernetesOptions, kubernetes } from '../../../src/member/providers/kubernetes/index.ts';
 import type { ApiServer } from '../../kubernetes/api-server.ts';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { addressOf, type Member } from '../../../src/member/cluster/member.ts';
-import type { ClusterProvider, ProviderStart } from '../../../src/member/cluster/provider.ts';
+import { addressOf, type Member } from '../../../src/member/cluster/members/member.ts';
+import type { ClusterProvider, ProviderStart } from '../../../src/member/cluster/members/provider.ts';
 
 /** Answers connections at a member's address with its id, like the handshake of a node. */
 class HandshakeServer {

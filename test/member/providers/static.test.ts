@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/common/logger.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { freePort } from '../../../src/kit/testkit/free-port.ts';
 import { Cluster } from '../../../src/member/cluster/index.ts';
-import type { Identify } from '../../../src/member/cluster/provider.ts';
+import type { Identify } from '../../../src/member/cluster/members/provider.ts';
 import { csharp } from '../../../src/member/dialects/csharp/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import { providerCompliance } from './compliance.ts';

@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { createServer, type TLSSocket } from 'node:tls';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage, PID } from '../../../src/member/actor/index.ts';
-import { unreachableAddress } from '../../../src/member/cluster/advertised-address.ts';
+import { unreachableAddress } from '../../../src/member/cluster/liveness/advertised-address.ts';
 import { explainFailure, refusedHandshake } from '../../../src/member/remote/certificate-problems.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
 import { makeCertificate, noOpenssl, pemOf } from '../../certificate.ts';

@@ -49,7 +49,7 @@ describe('the package that npm pack creates', () => {
   });
 
   it('contains the page of the dashboard', () => {
-    const module = join(project.package, 'dist/gateway/http/dashboard-files.js');
+    const module = join(project.package, 'dist/gateway/http-api/dashboard-files.js');
     project.write('files.js', `import { readDashboardFiles } from '${module}'; console.log([...readDashboardFiles().keys()].join());`);
     assert.match(project.node('files.js'), /index\.html.*preact\.js/);
   });

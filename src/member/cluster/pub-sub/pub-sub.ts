@@ -30,11 +30,11 @@ import {
   UnsubscribeResponse,
 } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/index.ts';
+import { type ClusterKind, kindName } from '../activations/kind.ts';
+import type { ClusterRequestOptions } from '../calls/request.ts';
 import type { Cluster } from '../cluster.ts';
-import { type ClusterKind, kindName } from '../kind.ts';
-import type { MemberList } from '../member-list.ts';
-import type { ClusterRequestOptions } from '../request.ts';
-import { ClusterTopology } from '../topology.ts';
+import type { MemberList } from '../members/member-list.ts';
+import { ClusterTopology } from '../members/topology.ts';
 import { BatchReader } from './batch-reader.ts';
 import { BatchingProducer, type BatchingProducerOptions } from './batching-producer.ts';
 import { DeliveryActor } from './delivery-actor.ts';

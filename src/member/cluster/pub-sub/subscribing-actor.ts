@@ -1,6 +1,6 @@
 import { type Context, MessageEnvelope } from '../../actor/index.ts';
 import { PublishResponse, PubSubAutoRespondBatch } from '../../dialects/index.ts';
-import type { VirtualActor } from '../kind.ts';
+import type { VirtualActor } from '../activations/kind.ts';
 import type { BatchReader } from './batch-reader.ts';
 
 /** Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. */

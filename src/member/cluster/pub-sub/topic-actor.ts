@@ -33,11 +33,11 @@ import {
 } from '../../dialects/index.ts';
 import { isClientAddress } from '../../remote/clients.ts';
 import type { WireGuard } from '../../remote/index.ts';
+import type { VirtualActor } from '../activations/kind.ts';
 import type { Cluster } from '../cluster.ts';
-import type { VirtualActor } from '../kind.ts';
-import { addressOf } from '../member.ts';
-import type { MemberList } from '../member-list.ts';
-import { ClusterTopology } from '../topology.ts';
+import { addressOf } from '../members/member.ts';
+import type { MemberList } from '../members/member-list.ts';
+import { ClusterTopology } from '../members/topology.ts';
 import type { BatchReader } from './batch-reader.ts';
 import { type SubscriberStore, subscriberKey } from './subscriber-store.ts';
 

@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import { printable } from '../../../common/output.ts';
-import { addressOf, type Member } from '../../cluster/member.ts';
+import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { DialectName } from '../../dialects/index.ts';
 import { identifyClassic } from '../../remote/identify.ts';
 import { GrpcTransport } from '../../remote/index.ts';

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../common/logger.ts';
-import type { Member } from '../../cluster/member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { type ClusterDialect, csharp, go } from '../../dialects/index.ts';
 import { MAX_IDENTITY_LENGTH } from '../../wire/index.ts';
 

@@ -1,4 +1,4 @@
-import type { ProviderFactory } from '../../cluster/provider.ts';
+import type { ProviderFactory } from '../../cluster/members/provider.ts';
 import { isClusterDialect } from '../../dialects/index.ts';
 import { type ConsulOptions, settingsOf } from './options.ts';
 import { PlainServices } from './plain-services.ts';

@@ -1,4 +1,4 @@
-import { addressOf, type Member } from '../../cluster/member.ts';
+import { addressOf, type Member } from '../../cluster/members/member.ts';
 
 export interface MemberViewOptions {
   /** Undefined for a client, which is not in the list. */

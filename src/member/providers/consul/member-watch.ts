@@ -1,5 +1,5 @@
 import type { Logger } from '../../../common/logger.ts';
-import type { ClientStart } from '../../cluster/provider.ts';
+import type { ClientStart } from '../../cluster/members/provider.ts';
 import { Outage } from '../outage.ts';
 import type { ConsulAgent } from './agent.ts';
 import type { HealthEntry } from './entries.ts';

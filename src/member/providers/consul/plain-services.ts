@@ -1,8 +1,8 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { orAborted } from '../../../common/time-limit.ts';
-import { addressOf, type Member } from '../../cluster/member.ts';
-import type { ClusterProvider, ProviderStart } from '../../cluster/provider.ts';
+import { addressOf, type Member } from '../../cluster/members/member.ts';
+import type { ClusterProvider, ProviderStart } from '../../cluster/members/provider.ts';
 import { Outage } from '../outage.ts';
 import { ConsulAgent } from './agent.ts';
 import { requireAccess } from './diagnosis.ts';

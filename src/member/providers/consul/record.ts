@@ -1,5 +1,5 @@
-import type { Member } from '../../cluster/member.ts';
-import { addressOf } from '../../cluster/member.ts';
+import type { Member } from '../../cluster/members/member.ts';
+import { addressOf } from '../../cluster/members/member.ts';
 import type { ConsulDialect } from '../../dialects/dialect.ts';
 
 /** Body of `PUT /v1/agent/service/register`, with the keys of the `consul` package. */

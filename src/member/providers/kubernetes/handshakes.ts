@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../../common/logger.ts';
 import { withTimeLimit } from '../../../common/time-limit.ts';
-import { addressOf, type Member } from '../../cluster/member.ts';
-import type { Identify, NodeIdentity } from '../../cluster/provider.ts';
+import { addressOf, type Member } from '../../cluster/members/member.ts';
+import type { Identify, NodeIdentity } from '../../cluster/members/provider.ts';
 import type { PodMember } from './listing.ts';
 
 /** Time limit of a handshake, in ms. A new member is listed after this time even if it has not replied. */

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import type { ProviderFactory } from '../../cluster/provider.ts';
+import type { ProviderFactory } from '../../cluster/members/provider.ts';
 import { isClusterDialect } from '../../dialects/index.ts';
 import { type KubernetesOptions, settingsOf } from './options.ts';
 import { KubernetesProvider } from './provider.ts';

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { ProtogateError } from '../../../common/errors.ts';
-import type { Member } from '../../cluster/member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { type ClusterDialect, csharp, go } from '../../dialects/index.ts';
 import { MAX_IDENTITY_LENGTH } from '../../wire/index.ts';
 import type { Pod } from './pod.ts';

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import type { Member } from '../../cluster/member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { clusterIn, dialectIn, hostIn, kindsIn, memberIdIn, portIn } from './labels.ts';
 import { isReady, type Pod } from './pod.ts';

@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import { withTimeLimit } from '../../../common/time-limit.ts';
-import { addressOf, listedIdOf, type Member } from '../../cluster/member.ts';
-import type { ProviderContext } from '../../cluster/provider.ts';
+import { addressOf, listedIdOf, type Member } from '../../cluster/members/member.ts';
+import type { ProviderContext } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { reachable } from '../reachable.ts';
 import { Handshakes } from './handshakes.ts';

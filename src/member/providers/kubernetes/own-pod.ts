@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../common/errors.ts';
 import { isLocalAddress } from '../../../common/local-address.ts';
-import type { Member } from '../../cluster/member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { reachable } from '../reachable.ts';
 import { checkHost, clusterIn, memberIdIn, portIn, registration, removal } from './labels.ts';

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { withTimeLimit } from '../../../common/time-limit.ts';
-import { addressOf, isClientId, type Member } from '../../cluster/member.ts';
-import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/provider.ts';
+import { addressOf, isClientId, type Member } from '../../cluster/members/member.ts';
+import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/members/provider.ts';
 import { TOPIC_KIND } from '../../dialects/index.ts';
 
 /** `host:port`, optionally with the kinds hosted there, because the handshake of a node does not contain its kinds. */

@@ -7,13 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { type NatsConnection as Client, connect, nkeys } from 'nats';
+import { PublishWindow } from '../../../../src/gateway/hosting/publish-window.ts';
 import { NatsConnection, type NatsConnectionOptions } from '../../../../src/gateway/nats/client/connection.ts';
 import { parseServers } from '../../../../src/gateway/nats/client/dial-options.ts';
-import { PublishWindow } from '../../../../src/gateway/nats/publish-window.ts';
-import { MicroService } from '../../../../src/gateway/nats/service.ts';
+import { MicroService } from '../../../../src/gateway/nats-api/service.ts';
 import { eventually } from '../../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../../src/kit/testkit/nats-server.ts';
-import { type Echo, EchoClient, grainBridge, recordingLogger } from '../echo-client.ts';
+import { type Echo, EchoClient, grainBridge, recordingLogger } from '../../nats-api/echo-client.ts';
 
 const FAST = { maxBackoffMs: 200 };
 

@@ -3,7 +3,7 @@ import { it, type TestContext } from 'node:test';
 import { connect } from 'nats';
 import { NatsConnection } from '../../../../src/gateway/nats/client/connection.ts';
 import { eventually, freePort, NatsServer } from '../../../../src/kit/testkit/index.ts';
-import { type Echo, EchoClient, grainBridge, recordingLogger } from '../echo-client.ts';
+import { type Echo, EchoClient, grainBridge, recordingLogger } from '../../nats-api/echo-client.ts';
 
 async function startCluster(t: TestContext): Promise<readonly [NatsServer, NatsServer]> {
   const [one, two] = await Promise.all([freePort(), freePort()]);

@@ -1,0 +1,51 @@
+import type { RouteConfig } from '../config/schema.ts';
+import { Template } from '../routes/template.ts';
+import { findKindProblem } from '../schemas/kind-problem.ts';
+import type { Schemas } from '../schemas/schemas.ts';
+import { findBodyProblem } from './route-bodies.ts';
+import type { RouteProblem } from './routes.ts';
+
+/**
+ * Finds kinds, methods, types and fields that a route uses but the schemas do not define. Ignores names that depend on the message.
+ *
+ * @param ignoreCase accept names in `body` that differ in upper and lower case
+ */
+export function findSchemaProblems(routes: readonly RouteConfig[], schemas: Schemas, ignoreCase = false): RouteProblem[] {
+  return routes.flatMap((route, index) => [...problemsOf(route, schemas, ignoreCase)].map((problem) => ({ index, ...problem })));
+}
+
+function* problemsOf(
+  { kind, method, type, body }: RouteConfig,
+  schemas: Schemas,
+  ignoreCase: boolean,
+): Iterable<Omit<RouteProblem, 'index'>> {
+  if (type !== undefined) {
+    if (schemas.message(type) !== undefined) yield* bodyProblems(body, type, schemas, ignoreCase);
+    else if (schemas.hosted !== undefined) yield { key: 'type', message: `no schema defines the message type ${type}` };
+  }
+  const name = constantOf(kind);
+  const rpc = constantOf(method);
+  if (name === undefined || rpc === undefined || rpc === '-') return;
+  const service = schemas.findService(name);
+  const problem = findKindProblem(name, schemas, 'add its .proto file to schemas, or set type');
+  if (problem !== undefined) yield { key: 'kind', message: problem };
+  else if (service !== undefined) {
+    const found = service.methods.find((known) => known.name === rpc);
+    if (found !== undefined) yield* bodyProblems(body, found.input, schemas, ignoreCase);
+    else {
+      const names = service.methods.map((known) => known.name).join(', ');
+      yield { key: 'method', message: `${service.name} has no method ${rpc}; known methods: ${names}` };
+    }
+  }
+}
+
+function* bodyProblems(body: unknown, typeName: string, schemas: Schemas, ignoreCase: boolean): Iterable<Omit<RouteProblem, 'index'>> {
+  const type = schemas.message(typeName);
+  const message = body === undefined || type === undefined ? undefined : findBodyProblem(body, type, schemas.registry, ignoreCase);
+  if (message !== undefined) yield { key: 'body', message };
+}
+
+/** Undefined if the text depends on the message. */
+export function constantOf(text: string | undefined): string | undefined {
+  return text === undefined ? undefined : Template.parse(text).constant;
+}

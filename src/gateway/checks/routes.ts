@@ -1,0 +1,165 @@
+import { toError } from '../../common/errors.ts';
+import { type DialectName, dialects, isClusterDialect } from '../../member/dialects/index.ts';
+import type { RouteConfig } from '../config/schema.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
+import { BodyTemplate } from '../routes/body-template.ts';
+import { Template } from '../routes/template.ts';
+import { isLoop } from './topic-loop.ts';
+
+/** An error in the configuration of a route. */
+export interface RouteProblem {
+  /** Index of the route. */
+  readonly index: number;
+  /** The invalid key. Undefined if the problem concerns the whole route. */
+  readonly key?: keyof RouteConfig;
+  readonly message: string;
+}
+
+/** The parts of the configuration that routes depend on. */
+export interface RouteContext {
+  /** `nats.prefix`; undefined without the NATS API. */
+  readonly prefix: string | undefined;
+  readonly memberships: readonly { readonly name: string; readonly dialect: DialectName }[];
+}
+
+const TARGETS = ['kind', 'topic', 'actor'] as const;
+/** Keys that each target supports. */
+const KEYS: Readonly<Record<'kind' | 'actor' | 'topic' | 'subject', readonly (keyof RouteConfig)[]>> = {
+  kind: ['identity', 'method', 'type', 'body', 'membership', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
+  actor: ['type', 'body', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
+  topic: ['from', 'membership', 'type', 'body', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
+  subject: ['from', 'topic', 'membership', 'contentType'],
+};
+const REQUIRED: typeof KEYS = { kind: ['subject', 'identity'], actor: ['subject', 'type'], topic: ['subject'], subject: [] };
+const TEMPLATES = ['kind', 'identity', 'method', 'topic', 'body'] as const;
+
+/** Finds errors in each route, and routes that would receive the same message. */
+export function findRouteProblems(routes: readonly RouteConfig[], context: RouteContext): RouteProblem[] {
+  const patterns = routes.map(({ subject, from }) =>
+    subject === undefined || from === 'topic' ? undefined : tryParse(() => SubjectPattern.parse(subject)),
+  );
+  return routes.flatMap((route, index) => {
+    const pattern = patterns[index];
+    const problems = [...problemsOf(route, context)];
+    if (route.from === 'topic') problems.push(...topicSourceProblems(route, routes));
+    else if (pattern instanceof SubjectPattern) {
+      problems.push(...templateProblems(route, pattern), ...subjectProblems(pattern, context.prefix));
+      const earlier = patterns.findIndex((other, place) => place < index && other instanceof SubjectPattern && other.overlaps(pattern));
+      if (earlier >= 0) {
+        const message = `${pattern.text} overlaps routes[${earlier}].subject, ${routes[earlier]?.subject}: both would receive the same messages`;
+        problems.push({ key: 'subject', message });
+      }
+    } else if (pattern !== undefined) problems.push({ key: 'subject', message: pattern.message });
+    return problems.map((problem) => ({ index, ...problem }));
+  });
+}
+
+type Problem = Omit<RouteProblem, 'index'>;
+
+/** Finds errors in the route of a stream. @param pattern the subjects that the stream consumes */
+export function findTargetProblems(route: RouteConfig, pattern: SubjectPattern, context: RouteContext): Problem[] {
+  return [...problemsOf(route, context), ...templateProblems(route, pattern)];
+}
+
+function* problemsOf(route: RouteConfig, { prefix, memberships }: RouteContext): Iterable<Problem> {
+  if (prefix === undefined) yield { message: 'requires the NATS API: add a nats section' };
+  const [target, second] = TARGETS.filter((key) => route[key] !== undefined);
+  if (target === undefined) {
+    yield { message: 'has no target: set kind, topic or actor' };
+    return;
+  }
+  if (second !== undefined) {
+    yield { key: second, message: `cannot be combined with ${target}: set only one of ${TARGETS.join(', ')}` };
+    return;
+  }
+  const destination = route.from === 'topic' ? 'subject' : target;
+  const unsupported = (Object.keys(route) as (keyof RouteConfig)[]).filter(
+    (key) => key !== 'subject' && key !== target && !KEYS[destination].includes(key),
+  );
+  for (const key of unsupported) yield { key, message: `is not supported in a route to ${withArticle(destination)}` };
+  for (const key of REQUIRED[destination])
+    if (route[key] === undefined) yield { key, message: `is required in a route to ${withArticle(destination)}` };
+  if (target === 'topic' && route.membership === undefined && memberships.length > 1) {
+    yield { key: 'membership', message: 'is required: a topic belongs to one membership, and there are several memberships' };
+  }
+  if (target === 'kind') yield* methodProblems(route);
+  const membership = route.actor?.membership ?? route.membership;
+  const known = memberships.find(({ name }) => name === membership);
+  if (membership !== undefined && known === undefined) {
+    const names = memberships.map(({ name }) => name).join(', ');
+    yield {
+      key: route.actor === undefined ? 'membership' : 'actor',
+      message: `unknown membership ${membership}; known memberships: ${names}`,
+    };
+  }
+  if (target === 'topic' && memberships.some(({ name, dialect }) => name === (membership ?? name) && !isClusterDialect(dialects[dialect])))
+    yield { key: 'topic', message: 'is not supported with dialect classic: Kotlin nodes have no topics' };
+  const { actor } = route;
+  if (actor !== undefined && known !== undefined && dialects[known.dialect].envelope.isSystemId(actor.id)) {
+    yield { key: 'actor', message: `${actor.id} is a system actor` };
+  }
+}
+
+/** Finds errors in a route from a topic to a subject. */
+function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]): Iterable<Problem> {
+  const { subject = '', topic = '' } = route;
+  const pattern = tryParse(() => SubjectPattern.parse(subject));
+  if (pattern instanceof Error) yield { key: 'subject', message: pattern.message };
+  else if (pattern.wildcards > 0)
+    yield { key: 'subject', message: `${subject} has wildcards: messages from a topic need a single subject` };
+  else {
+    yield* systemSubjectProblems(pattern);
+    if (isLoop(route, routes))
+      yield { key: 'subject', message: `${subject} leads back to the topic ${topic}: messages would loop endlessly` };
+  }
+  if (tryParse(() => Template.parse(topic).constant) !== topic) {
+    yield { key: 'topic', message: `${topic} must not be a template if messages come from the topic` };
+  }
+}
+
+function* methodProblems({ method, type }: RouteConfig): Iterable<Problem> {
+  if (method === undefined && type === undefined) {
+    yield { key: 'method', message: 'is required in a route to a kind, unless type is set' };
+  } else if (method === '-' && type === undefined) yield { key: 'type', message: 'is required by method -' };
+  else if (method !== undefined && method !== '-' && type !== undefined) {
+    yield { key: 'type', message: `is not supported with method ${method}: the schemas define the type for this method` };
+  }
+}
+
+function* templateProblems(route: RouteConfig, pattern: SubjectPattern): Iterable<Problem> {
+  for (const key of TEMPLATES) {
+    const written = route[key];
+    if (written === undefined) continue;
+    const template = tryParse(() => (key === 'body' ? BodyTemplate.parse(written) : Template.parse(written as string)));
+    if (template instanceof Error) yield { key, message: template.message };
+    else if (template.highestCapture > pattern.wildcards) {
+      yield { key, message: `$${template.highestCapture} has no value: ${pattern.text} has ${pattern.wildcards} wildcards` };
+    } else if (template.readsJson && route.contentType === 'application/protobuf') {
+      yield { key, message: `$json has no value with contentType ${route.contentType}` };
+    }
+  }
+}
+
+function* subjectProblems(pattern: SubjectPattern, prefix: string | undefined): Iterable<Problem> {
+  if (prefix !== undefined && pattern.overlaps(SubjectPattern.parse(`${prefix}.>`))) {
+    yield { key: 'subject', message: `${pattern.text} overlaps ${prefix}.>, the subjects of virtual actors (nats.prefix)` };
+  }
+  yield* systemSubjectProblems(pattern);
+}
+
+function* systemSubjectProblems({ text }: SubjectPattern): Iterable<Problem> {
+  if (/^(?:\$|_INBOX(?:\.|$))/.test(text)) yield { key: 'subject', message: `${text} is reserved for NATS` };
+}
+
+function withArticle(noun: string): string {
+  return noun === 'actor' ? 'an actor' : `a ${noun}`;
+}
+
+/** Returns the error instead of throwing it. */
+function tryParse<T>(parse: () => T): T | Error {
+  try {
+    return parse();
+  } catch (thrown) {
+    return toError(thrown);
+  }
+}

@@ -1,0 +1,92 @@
+import { isApiErrorCode, isRetryable, ProtogateError } from '../../common/errors.ts';
+import { GrainError } from '../../member/cluster/index.ts';
+import type { GrainErrorInfo } from '../../member/dialects/index.ts';
+import { toApiError } from '../api/api-error.ts';
+import type { Message } from '../nats/index.ts';
+import { printable } from '../nats/printable.ts';
+import { KindUnresponsive } from './unresponsive-kinds.ts';
+
+// An error has three forms: the reply of a program, the error reply of its actor, and the error for a caller of the NATS or HTTP API.
+
+/** Larger bodies of errors are ignored. */
+const MAX_BODY_BYTES = 64 * 1024;
+const MAX_REASON_LENGTH = 200;
+const FROM_PROGRAM = 'reply from ';
+const KEYS = ['message', 'reason', 'retryable', 'metadata'] as const;
+
+/** The JSON body of an error, as gateways write it (docs/ERRORS.md). Programs can write any other values. */
+type ErrorBody = Readonly<Partial<Record<(typeof KEYS)[number], unknown>>>;
+
+/** Returns the error in the reply of a program. Undefined if the reply is not an error. */
+export function errorInReply({ headers, data }: Message, subject: string): GrainError | undefined {
+  if (headers === undefined) return undefined;
+  const values = new Map(Array.from(headers, ([name, [value = '']]) => [name.toLowerCase(), value]));
+  const code = values.get('grain-error') || values.get('nats-service-error-code');
+  const description = values.get('nats-service-error');
+  if (!code && description === undefined) return undefined;
+  const body = readBody(data);
+  // Another gateway has this code for all errors of its actors. The body has their own reason.
+  const reason = printable((code === 'GRAIN_FAILED' ? textOf(body.reason) : code) ?? '').slice(0, MAX_REASON_LENGTH);
+  const message = withoutReason(printable(description || (textOf(body.message) ?? '')), reason) || reason || 'the program has failed';
+  // Such a code could also come from this gateway, so the message names its source.
+  const source = isApiErrorCode(reason) ? `${FROM_PROGRAM}${subject}: ` : '';
+  const retryable = typeof body.retryable === 'boolean' ? body.retryable : isRetryable(reason);
+  return new GrainError(reason, source + message, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
+}
+
+/** The error reply of the actor. As in federation, the message of an error code begins with this code, for C# before 1.8. */
+export function errorForMembers(thrown: unknown): GrainErrorInfo {
+  const isReported = thrown instanceof ProtogateError && (thrown instanceof GrainError || thrown.code === 'STATE_CONFLICT');
+  // Not `textForCaller`, which can quote the reply of the program, and with it the state.
+  const error = isReported ? thrown : toApiError(isSetupError(thrown) ? new ProtogateError('UNREACHABLE', thrown.message) : thrown);
+  const { reason, metadata } =
+    error instanceof GrainError ? error : { reason: error.code, metadata: { retryable: String(error.retryable) } };
+  const message = printable(isApiErrorCode(reason) ? `${reason}: ${error.message}` : error.message);
+  return { reason: reason.toWellFormed(), message: message.toWellFormed(), metadata };
+}
+
+/**
+ * Returns the error for a caller of the NATS or HTTP API, if the reason in the error reply of the actor is a code of these APIs. INTERNAL is
+ * left out, because it would mean a bug of this gateway.
+ */
+export function errorForApis({ reason, message, metadata: { retryable } }: GrainErrorInfo): ProtogateError | undefined {
+  if (!isApiErrorCode(reason) || reason === 'INTERNAL') return undefined;
+  const text = withoutReason(message, reason);
+  // The program, NATS or the bucket is not available. A stream must then pause, and not count a failed delivery.
+  if (reason === 'UNREACHABLE' && !text.startsWith(FROM_PROGRAM)) return new KindUnresponsive(reason, text);
+  return new ProtogateError(reason, text, retryable === undefined ? {} : { retryable: retryable === 'true' });
+}
+
+/** The TTL of the bucket differs from the configuration. The same call succeeds when the operator has changed it. */
+function isSetupError(thrown: unknown): thrown is ProtogateError {
+  return thrown instanceof ProtogateError && thrown.code === 'CONFIG_INVALID';
+}
+
+/** Removes the reason from the beginning of a message, so that each gateway can add it again. */
+export function withoutReason(message: string, reason: string): string {
+  return reason !== '' && message.startsWith(`${reason}: `) ? message.slice(reason.length + 2) : message;
+}
+
+/** A body in any other form is the message. */
+function readBody(data: Uint8Array): ErrorBody {
+  if (data.length > MAX_BODY_BYTES) return {};
+  const text = Buffer.from(data).toString();
+  try {
+    const body: unknown = JSON.parse(text);
+    return typeof body === 'object' && body !== null && KEYS.some((key) => key in body) ? body : { message: text };
+  } catch {
+    return { message: text };
+  }
+}
+
+/** Go members close the connection if a text is not valid UTF-8 (remote.md §2.7). */
+function metadataOf({ metadata }: ErrorBody): Record<string, string> {
+  const entries = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : [];
+  return Object.fromEntries(
+    entries.flatMap(([key, value]) => (typeof value === 'string' ? [[key.toWellFormed(), value.toWellFormed()]] : [])),
+  );
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}

@@ -1,0 +1,53 @@
+import type { Logger } from '../../common/logger.ts';
+import { type ClusterKind, kindName } from '../../member/cluster/index.ts';
+import { findFederationProblems, type HostedEntry, whyOnlyClient } from '../checks/federation.ts';
+import { findSchemaConflicts } from '../checks/schemas.ts';
+import { isSystemKind } from '../clusters/kind-directory.ts';
+import type { GatewayConfig } from '../config/index.ts';
+import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import { shortNameOf } from '../schemas/schema-source.ts';
+import type { Hosted } from './host-module.ts';
+
+/**
+ * If the module in `host` has one membership, returns the `federation` entries that offer its kinds to the members of all others. A kind that
+ * `federation` names gets no other entries. Entries that cannot work are logged and left out.
+ */
+export function offerHostedKinds(
+  config: GatewayConfig,
+  hosted: Pick<Hosted, 'kindsIn'>,
+  schemas: Pick<LiveSchemas, 'current' | 'incomplete'>,
+  logger: Logger,
+): readonly HostedEntry[] {
+  const { host, memberships, federation } = config;
+  const home = typeof host === 'object' ? memberships.find(({ name }) => name === host.in) : undefined;
+  if (home === undefined) return [];
+  const entries: HostedEntry[] = [];
+  for (const kind of hosted.kindsIn(home)) {
+    const name = kindName(kind, home.dialect);
+    const isWritten = federation.some((entry) => entry.from === home.name && means(entry.kind, kind));
+    // Kinds of the framework are for the members of their own cluster.
+    if (isWritten || isSystemKind(name)) continue;
+    for (const target of memberships) {
+      if (target === home) continue;
+      const as = kindName(kind, target.dialect);
+      const entry = { kind: name, from: home.name, to: [target.name], as, timeout: FEDERATION_TIMEOUT_MS, host: true } as const;
+      const all = [...federation, ...entries, entry];
+      const [problem] = [
+        ...findFederationProblems(all, memberships).filter(({ index }) => index === all.length - 1),
+        ...(schemas.incomplete ? [] : findSchemaConflicts({ memberships, federation: [entry], ...NO_ROUTES }, schemas.current)),
+      ];
+      const level = whyOnlyClient(target) === undefined ? 'warn' : 'info';
+      if (problem === undefined) entries.push(entry);
+      else logger[level]({}, `host: ${name} is not available in ${target.name}: ${problem.message}`);
+    }
+  }
+  return entries;
+}
+
+const NO_ROUTES = { routes: [], streams: [], access: [] };
+
+/** Whether a `federation` entry with this name offers the kind. */
+function means(name: string, { names }: ClusterKind): boolean {
+  return (typeof names === 'string' ? [names] : Object.values(names)).some((own) => own === name || shortNameOf(own) === name);
+}

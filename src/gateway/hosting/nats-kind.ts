@@ -1,0 +1,230 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { Counter } from 'prom-client';
+import { isRetryable, ProtogateError } from '../../common/errors.ts';
+import { within } from '../../common/time-limit.ts';
+import type { Context } from '../../member/actor/index.ts';
+import { type ClusterKind, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
+import type { LimitsConfig } from '../config/index.ts';
+import {
+  type ErrorReason,
+  type Header,
+  Nats,
+  type PublishRequest,
+  type PublishToStreamRequest,
+  type PublishToStreamResponseSchema,
+  type RequestRequest,
+  type RequestResponseSchema,
+} from '../gen/nats_pb.ts';
+import {
+  Admission,
+  createHeaders,
+  type Headers,
+  headerProblem,
+  type JetStreamClient,
+  MAX_HEADER_LINES,
+  type Message,
+  type NatsConnection,
+  natsErrorCode,
+  PublishWindow,
+  type Socket,
+  toNatsError,
+} from '../nats/index.ts';
+import { OutgoingSubjects, subjectProblem } from '../nats/outgoing-subjects.ts';
+import type { SubjectPattern } from '../nats/subject-pattern.ts';
+
+export interface NatsKindOptions {
+  /** Subjects that actors may publish to (`nats.publish.allow`). */
+  readonly allow: readonly string[];
+  /** `nats.prefix`. */
+  readonly prefix: string;
+  /** The subjects of `programs`. @default none */
+  readonly programSubjects?: readonly SubjectPattern[];
+  readonly limits: Pick<LimitsConfig, 'inFlight' | 'maxPayload' | 'maxOutbox' | 'requestTimeout' | 'maxTimeout'>;
+  /** Undefined until the NATS API has started. */
+  readonly connection: () => Pick<NatsConnection, 'client' | 'jetstream'> | undefined;
+  readonly calls: Counter<'method' | 'code'>;
+}
+
+/** The kind `gateway.Nats`: lets actors in any language publish to NATS (docs/events-out.md). All activations share the same limits. */
+export function natsKind(options: NatsKindOptions): ClusterKind {
+  const methods = new NatsMethods(options);
+  return defineGrain({ service: Nats, reentrant: true, create: () => methods });
+}
+
+type Reason = Exclude<keyof typeof ErrorReason, 'UNSPECIFIED'>;
+type Outgoing = Pick<PublishRequest, 'subject' | 'data' | 'headers'>;
+
+const TRACE = 'traceparent';
+
+class NatsMethods implements GrainMethods<typeof Nats> {
+  readonly #options: NatsKindOptions;
+  readonly #subjects: OutgoingSubjects;
+  readonly #admission: Admission;
+  readonly #window: PublishWindow;
+
+  constructor(options: NatsKindOptions) {
+    const { allow, prefix, programSubjects, limits } = options;
+    this.#options = options;
+    this.#subjects = new OutgoingSubjects(allow, prefix, programSubjects);
+    this.#admission = new Admission({ maxInFlight: limits.inFlight, setting: 'limits.inFlight' });
+    this.#window = new PublishWindow({ maxBytes: limits.maxOutbox, setting: 'limits.maxOutbox' });
+  }
+
+  async publish(message: PublishRequest, ctx: Context): Promise<void> {
+    const { subject, data } = message;
+    const { requestTimeout } = this.#options.limits;
+    await this.#send('Publish', message, ctx, (socket, headers, flushed) => {
+      socket.publish(subject, data, headers && { headers });
+      const accepted = flushed().then(() => true);
+      return within(accepted, requestTimeout).then((inTime) => {
+        if (!inTime) throw failure('TIMEOUT', `the NATS server did not accept the message within ${requestTimeout} ms`);
+      });
+    });
+  }
+
+  async request(message: RequestRequest, ctx: Context): Promise<MessageInitShape<typeof RequestResponseSchema>> {
+    const { subject, data, timeoutMs } = message;
+    const { requestTimeout, maxTimeout } = this.#options.limits;
+    const timeout = Math.min(timeoutMs || requestTimeout, maxTimeout);
+    const reply = await this.#send('Request', message, ctx, (socket, headers, flushed) => {
+      const replied = socket.request(subject, data, { timeout, ...(headers && { headers }) });
+      void flushed();
+      return replied.then(checkHeaders);
+    });
+    return { data: reply.data, headers: listOf(reply.headers) };
+  }
+
+  async publishToStream(message: PublishToStreamRequest, ctx: Context): Promise<MessageInitShape<typeof PublishToStreamResponseSchema>> {
+    const { subject, data, messageId, stream } = message;
+    const { connection, limits } = this.#options;
+    return this.#send('PublishToStream', message, ctx, async (_socket, headers, flushed) => {
+      // There is a connection, because `#send` has checked it in the same turn.
+      const jetstream: JetStreamClient = connection()!.jetstream(limits.requestTimeout);
+      const stored = jetstream.publish(subject, data, {
+        ...(headers && { headers }),
+        ...(messageId !== '' && { msgID: messageId }),
+        ...(stream !== '' && { expect: { streamName: stream } }),
+      });
+      void flushed();
+      // The reply can come from any subscriber instead of a stream, and the library accepts any JSON as an acknowledgement.
+      const {
+        stream: storedBy,
+        seq,
+        duplicate,
+      } = await stored.catch((error: unknown) => {
+        throw natsErrorCode(error) === undefined ? notFromStream(subject, error) : error;
+      });
+      if (typeof storedBy !== 'string' || !Number.isSafeInteger(seq)) throw notFromStream(subject);
+      return { stream: storedBy, sequence: BigInt(seq), duplicate };
+    });
+  }
+
+  /** Runs synchronously until the message is sent. So messages are sent in the order in which this kind received them. */
+  async #send<Reply>(
+    method: string,
+    message: Outgoing,
+    ctx: Context,
+    send: (socket: Socket, headers: Headers | undefined, flushed: () => Promise<void>) => Promise<Reply>,
+  ): Promise<Reply> {
+    const { calls, connection } = this.#options;
+    const socket = connection()?.client;
+    try {
+      const bytes = this.#check(message);
+      const headers = headersOf(message, ctx);
+      if (socket === undefined || socket.isClosed()) {
+        throw failure('NOT_CONNECTED', 'the gateway has no connection to NATS; the message was not sent');
+      }
+      this.#window.makeRoom(bytes);
+      this.#admission.acquire();
+      try {
+        const reply = await send(socket, headers, () => this.#window.confirm(socket, bytes));
+        calls.inc({ method, code: 'OK' });
+        return reply;
+      } finally {
+        this.#admission.release();
+      }
+    } catch (thrown) {
+      const error = failureOf(thrown, message.subject, socket);
+      calls.inc({ method, code: error instanceof GrainError ? error.reason : 'INTERNAL' });
+      throw error;
+    }
+  }
+
+  /** @returns the size of the message in bytes. @throws GrainError */
+  #check({ subject, data, headers }: Outgoing): number {
+    const problem = subjectProblem(subject);
+    if (problem !== undefined) throw failure('INVALID_ARGUMENT', `cannot publish to "${subject.slice(0, 100)}": ${problem}`);
+    if (!this.#subjects.allows(subject)) {
+      throw failure('DENIED', `actors may not publish to ${subject}: nats.publish.allow of the gateway does not include it`);
+    }
+    const { maxPayload } = this.#options.limits;
+    const bytes = headers.reduce((sum, { name, value }) => sum + name.length + value.length, data.length);
+    if (bytes > maxPayload) throw failure('TOO_LARGE', `the message has ${bytes} bytes, the limit is ${maxPayload} (limits.maxPayload)`);
+    return bytes;
+  }
+}
+
+/** @throws GrainError, or an error of the client library (BAD_HEADER), if a header is invalid */
+function headersOf({ headers }: Outgoing, ctx: Context): Headers | undefined {
+  const trace = ctx.headers?.[TRACE];
+  if (headers.length === 0 && trace === undefined) return undefined;
+  // Actors can send one header less than gateways accept, because this kind adds the trace header. The limit is also needed because the
+  // library takes quadratic time for headers.
+  if (headers.length >= MAX_HEADER_LINES)
+    throw failure('INVALID_ARGUMENT', `${headers.length} headers are too many; the maximum is ${MAX_HEADER_LINES - 1}`);
+  const made = createHeaders();
+  for (const { name, value } of headers) {
+    if (name === '') throw failure('INVALID_ARGUMENT', 'the name of a header is empty');
+    if (/^nats-/i.test(name)) throw failure('INVALID_ARGUMENT', `the header ${name} is reserved for NATS`);
+    made.append(name, value);
+  }
+  if (trace !== undefined && !headers.some(({ name }) => name.toLowerCase() === TRACE)) made.append(TRACE, trace);
+  return made;
+}
+
+/** @throws GrainError if some headers could not be parsed. Without this error, the actor could not notice that headers are missing */
+function checkHeaders(reply: Message): Message {
+  const problem = headerProblem(reply.headers);
+  if (problem !== undefined) throw failure('ANSWER_UNREADABLE', `cannot read the headers of the reply: ${problem}`);
+  return reply;
+}
+
+function listOf(headers: Headers | undefined): Pick<Header, 'name' | 'value'>[] {
+  return [...(headers ?? [])].flatMap(([name, values]) => values.map((value) => ({ name, value })));
+}
+
+/** The text begins with the reason, because C# before 1.8 receives only the text. */
+function failure(reason: Reason, text: string, cause?: unknown): GrainError {
+  return new GrainError(reason, `${reason}: ${text}`, { metadata: { retryable: String(isRetryable(reason)) }, cause });
+}
+
+function notFromStream(subject: string, cause?: unknown): GrainError {
+  return failure('STREAM_REFUSED', `the reply from ${subject} is not from a stream`, cause);
+}
+
+/** Converts known errors to a GrainError. Other errors are bugs: they are logged, and the caller gets no reason. */
+function failureOf(thrown: unknown, subject: string, socket: Socket | undefined): Error {
+  if (thrown instanceof ProtogateError) return thrown.code === 'SHED' ? failure('SHED', thrown.message) : thrown;
+  const error = toNatsError(thrown);
+  switch (natsErrorCode(error)) {
+    case undefined:
+      return error;
+    case 'JETSTREAM':
+      return failure('STREAM_REFUSED', `the stream did not store the message: ${error.message}`, error);
+    case 'NO_RESPONDERS':
+      return failure('NO_RESPONDERS', `${subject} has no subscriber and no stream`, error);
+    case 'TOO_LARGE':
+      return failure('TOO_LARGE', 'the message exceeds max_payload of the NATS server', error);
+    case 'NOT_PERMITTED':
+      return failure('DENIED', `the NATS server does not permit the gateway to publish to ${subject} or to receive the reply`, error);
+    case 'BAD_HEADER':
+      return failure('INVALID_ARGUMENT', error.message, error);
+    case 'BAD_JSON':
+      return notFromStream(subject, error);
+    case 'TIMEOUT':
+      if (!socket?.isClosed()) return failure('TIMEOUT', `no reply from ${subject} in time; the message may have been received`, error);
+  }
+  return socket?.isClosed()
+    ? failure('CONNECTION_LOST', 'the connection to NATS was lost; the message may have been received', error)
+    : error;
+}

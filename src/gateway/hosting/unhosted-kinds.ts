@@ -1,0 +1,105 @@
+import { keyOf } from '../checks/federation.ts';
+import { kindsNamed } from '../clusters/kind-names.ts';
+import type { Membership } from '../clusters/membership.ts';
+import type { GatewayConfig } from '../config/index.ts';
+import { HomeKind } from '../federation/home-kind.ts';
+import { constantOf } from '../routes/index.ts';
+import { unhostedHint } from '../schemas/kind-problem.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+
+/** A kind that the configuration names. */
+interface NamedKind {
+  /** Such as `access[0]`. */
+  readonly key: string;
+  readonly kind: string;
+  /** The membership whose members should host the kind. Undefined if each can. */
+  readonly membership?: string | undefined;
+  /** Set if the kind is offered to the members of these memberships. */
+  readonly to?: readonly string[];
+}
+
+type KindUsers = Pick<GatewayConfig, 'access' | 'federation' | 'routes' | 'streams'>;
+
+/**
+ * Finds kinds of the configuration that no member hosts. Their names can be wrong. But the configuration can also be correct, if the
+ * members start later.
+ */
+export class UnhostedKinds {
+  readonly #named: readonly NamedKind[];
+  readonly #memberships: readonly Membership[];
+  readonly #schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
+  /** What the descriptions depend on. They are kept until it changes, because `/readyz` and `/metrics` read them. */
+  #state: readonly unknown[] = [];
+  readonly #descriptions = new Map<string, readonly string[]>();
+
+  constructor(config: KindUsers, memberships: readonly Membership[], schemas: Pick<LiveSchemas, 'current' | 'incomplete'>) {
+    this.#named = [...kindsIn(config)];
+    this.#memberships = memberships;
+    this.#schemas = schemas;
+  }
+
+  /** Describes the kinds that members of this membership should host. Call it only while this process has joined. */
+  in({ name }: Membership): readonly string[] {
+    const { current, incomplete } = this.#schemas;
+    const state = [current, incomplete, ...this.#memberships.flatMap(({ kinds, cluster }) => [kinds, cluster.joined])];
+    if (state.some((value, index) => value !== this.#state[index])) this.#descriptions.clear();
+    this.#state = state;
+    const descriptions = this.#descriptions.get(name) ?? this.#describe(name);
+    this.#descriptions.set(name, descriptions);
+    return descriptions;
+  }
+
+  #describe(name: string): readonly string[] {
+    return this.#named
+      .filter(
+        (named) => (named.membership ?? name) === name && (named.to === undefined ? this.#isUnknown(named) : !this.#hosts(name, named)),
+      )
+      .map((named) => this.#describeKind(named));
+  }
+
+  #describeKind(named: NamedKind): string {
+    const { kind, key } = named;
+    const meanings = this.#kindsNamed(named);
+    if (meanings.length < 2) return `no member hosts ${kind} (${key})${this.#hint(named)}`;
+    return `${kind} (${key}) can mean ${meanings.map((hosted) => hosted.kind).join(' or ')}: use the full name`;
+  }
+
+  /** Whether neither a member nor a schema has the kind. False while this is not known. */
+  #isUnknown(named: NamedKind): boolean {
+    if (this.#schemas.incomplete || this.#candidates(named).some(({ cluster }) => !cluster.joined)) return false;
+    return this.#schemas.current.findService(named.kind) === undefined && this.#kindsNamed(named).length === 0;
+  }
+
+  #kindsNamed(named: NamedKind) {
+    return kindsNamed(named.kind, this.#candidates(named), this.#schemas);
+  }
+
+  /** The memberships whose members can host the kind. */
+  #candidates({ membership }: NamedKind): readonly Membership[] {
+    return this.#memberships.filter(({ name }) => (membership ?? name) === name);
+  }
+
+  #hosts(membership: string, { kind }: NamedKind): boolean {
+    return new HomeKind(() => this.#memberships.find(({ name }) => name === membership)!, kind, this.#schemas).fullName !== undefined;
+  }
+
+  #hint(named: NamedKind): string {
+    const host = named.to?.find((membership) => this.#hosts(membership, named));
+    if (host !== undefined) return `, but members of ${host} do: exchange \`from\` and \`to\``;
+    return unhostedHint(named.kind, this.#candidates(named));
+  }
+}
+
+function* kindsIn({ access, federation, routes, streams }: KindUsers): Iterable<NamedKind> {
+  for (const [index, entry] of federation.entries())
+    yield { key: keyOf(entry, index), kind: entry.kind, membership: entry.from, to: entry.to };
+  for (const [index, { kinds = [] }] of access.entries()) for (const kind of kinds) yield { key: `access[${index}]`, kind };
+  const targets = [
+    ...routes.map((route, index) => ({ key: `routes[${index}]`, route })),
+    ...streams.map(({ route }, index) => ({ key: `streams[${index}]`, route })),
+  ];
+  for (const { key, route } of targets) {
+    const kind = constantOf(route.kind);
+    if (kind !== undefined) yield { key, kind, membership: route.membership };
+  }
+}

@@ -1,0 +1,246 @@
+import { statSync } from 'node:fs';
+import type { DescService } from '@bufbuild/protobuf';
+import { ProtogateError, toError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { unlessAborted } from '../../common/time-limit.ts';
+import type { PartStatus } from '../api/readiness.ts';
+import { findSchemaConflicts, loadSchemas, type SchemaUsers } from '../checks/schemas.ts';
+import type { GatewayConfig } from '../config/index.ts';
+import { compileBucket } from './compile-bucket.ts';
+import { listFolder, type SchemaBucket } from './schema-files.ts';
+import { Schemas } from './schemas.ts';
+
+export interface LiveSchemasOptions {
+  readonly config: SchemaUsers & Pick<GatewayConfig, 'schemas' | 'nats' | 'host'>;
+  /** The services of the kinds that this gateway hosts. @default unknown if the configuration has `host` */
+  readonly hosted?: readonly DescService[];
+  readonly logger: Logger;
+  /** How often to check the files for changes. File system events do not work for some mounted folders. @default 2000 */
+  readonly pollIntervalMs?: number;
+  /** Compiles the files of the bucket. @default compileBucket */
+  readonly compile?: typeof compileBucket;
+  /** When to compile the files of the bucket again after an error that can be temporary. @default 60000 */
+  readonly retryMs?: number;
+}
+
+const POLL_INTERVAL_MS = 2000;
+const RETRY_MS = 60_000;
+/** Maximum log lines about changes in 10 s. Any client that can write to the bucket causes them. */
+const MAX_LINES = 10;
+
+/**
+ * The current schemas, from the files of the configuration and from a NATS KV bucket. They are compiled again after each change. If that
+ * fails, the previous schemas stay in use and the error is logged.
+ */
+export class LiveSchemas {
+  readonly #options: LiveSchemasOptions;
+  readonly #logger: ThrottledLogger;
+  /** Logs conflicts by their configuration key. */
+  readonly #conflictLogger: ThrottledLogger;
+  readonly #listeners = new Set<() => void>();
+  readonly #timer: NodeJS.Timeout;
+  #current: Schemas;
+  /** Fingerprint of the files that were compiled last, with or without success. */
+  #compiled: string;
+  /** Fingerprint of the files at the last poll. */
+  #lastPolled: string;
+  /** Undefined until the bucket was read. */
+  #bucket: SchemaBucket | undefined;
+  /** Why `#current` does not contain the latest files. */
+  #problem: string | undefined;
+  #isComplete = false;
+  #complete: () => void = () => {};
+  readonly #whenComplete = new Promise<void>((resolve) => {
+    this.#complete = resolve;
+  });
+  #onFailure: () => void = () => {};
+  /** Resolves when the bucket could not be read, or changed files were refused. */
+  readonly failure = new Promise<void>((resolve) => {
+    this.#onFailure = resolve;
+  });
+  #counts = { taken: 0, refused: 0 };
+  readonly #stop = new AbortController();
+  /** The current compilation with the files of the bucket. */
+  #compiling: Promise<void> = Promise.resolve();
+  /** The compilation after the current one. */
+  #nextCompiling: Promise<void> | undefined;
+  #retry: NodeJS.Timeout | undefined;
+
+  /**
+   * Blocking: compiles the files.
+   * @throws ConfigError (CONFIG_INVALID)
+   */
+  constructor(options: LiveSchemasOptions) {
+    this.#options = options;
+    this.#logger = new ThrottledLogger(options.logger, { maxLines: MAX_LINES });
+    this.#conflictLogger = new ThrottledLogger(options.logger);
+    this.#compiled = this.#fingerprint();
+    this.#lastPolled = this.#compiled;
+    this.#current = loadSchemas(options.config, options.hosted);
+    this.#logIgnored();
+    const bucket = options.config.nats?.schemaBucket;
+    if (bucket === undefined) this.#markComplete();
+    else this.#problem = `bucket ${bucket} has not been read yet`;
+    this.#timer = setInterval(() => this.#poll(), options.pollIntervalMs ?? POLL_INTERVAL_MS);
+    this.#timer.unref();
+  }
+
+  get current(): Schemas {
+    return this.#current;
+  }
+
+  /** Whether `current` may lack types: the latest files were rejected or not read yet, or the module in `host` was not loaded. */
+  get incomplete(): boolean {
+    return this.#problem !== undefined || this.#current.hosted === undefined;
+  }
+
+  /** Ready after all files were compiled once, including those of the bucket. It stays ready if a later change is rejected. */
+  status(): PartStatus {
+    return { ready: this.#isComplete, detail: this.#problem ?? `${this.#current.services.length} services` };
+  }
+
+  /** Resolves when `status` is ready. @throws the signal's reason */
+  async ready(signal?: AbortSignal): Promise<void> {
+    await unlessAborted(this.#whenComplete, signal);
+    signal?.throwIfAborted();
+  }
+
+  /** Changes since the start: `taken`, and `refused` because of an error. */
+  get counts(): { readonly taken: number; readonly refused: number } {
+    return this.#counts;
+  }
+
+  /** Calls the listener after every change of `current`. @returns a function that removes the listener */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Replaces all files of the bucket. Keys that are not names of schema files are ignored. Resolves when they are in use or refused. */
+  setBucket(bucket: SchemaBucket): Promise<void> {
+    this.#bucket = bucket;
+    return this.#reloadWithBucket();
+  }
+
+  /** Call it when the bucket cannot be read. */
+  bucketFailed(reason: string): void {
+    if (!this.#isComplete) this.#fail(reason);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    clearTimeout(this.#retry);
+    this.#stop.abort();
+  }
+
+  /** Compiles changed files only after one interval without changes, because a partly written file can compile without an error. */
+  #poll(): void {
+    const fingerprint = this.#fingerprint();
+    const isStable = fingerprint === this.#lastPolled;
+    this.#lastPolled = fingerprint;
+    if (!isStable || fingerprint === this.#compiled) return;
+    this.#compiled = fingerprint;
+    if (this.#bucket !== undefined) void this.#reloadWithBucket();
+    else this.#replace(() => Schemas.load(this.#options.config.schemas));
+  }
+
+  /** Compiles the latest files after the current compilation. */
+  #reloadWithBucket(): Promise<void> {
+    this.#nextCompiling ??= this.#compiling.then(() => {
+      this.#nextCompiling = undefined;
+      this.#compiling = this.#compileWithBucket(this.#bucket as SchemaBucket);
+      return this.#compiling;
+    });
+    return this.#nextCompiling;
+  }
+
+  /** Never rejects. */
+  async #compileWithBucket(bucket: SchemaBucket): Promise<void> {
+    const { signal } = this.#stop;
+    clearTimeout(this.#retry);
+    try {
+      const definitions = await (this.#options.compile ?? compileBucket)({ paths: this.#options.config.schemas, bucket }, signal);
+      this.#replace(() => Schemas.of(definitions));
+    } catch (thrown) {
+      if (signal.aborted) return;
+      this.#refuse(thrown);
+      if (thrown instanceof ProtogateError && !thrown.retryable) return;
+      this.#retry = setTimeout(() => void this.#reloadWithBucket(), this.#options.retryMs ?? RETRY_MS);
+    }
+  }
+
+  #refuse(thrown: unknown): void {
+    this.#counts.refused++;
+    this.#fail(toError(thrown).message);
+    const effect = this.#isComplete ? 'the previous ones stay in use' : 'the gateway waits for valid ones';
+    const text = `changed schemas are refused, ${effect}: ${this.#problem}`;
+    this.#logger.error(text, { bucket: this.#bucket?.name }, text);
+  }
+
+  #replace(load: () => Schemas): void {
+    const { config } = this.#options;
+    try {
+      const schemas = load().withHosted(this.#current.hosted);
+      rejectLostServices(this.#current, schemas);
+      this.#current = schemas;
+    } catch (thrown) {
+      this.#refuse(thrown);
+      return;
+    }
+    this.#counts.taken++;
+    const services = this.#current.services.length;
+    this.#logger.info(`changed ${this.#counts.taken}`, { services }, 'schemas changed');
+    this.#logIgnored();
+    for (const { key, message } of findSchemaConflicts(config, this.#current))
+      this.#conflictLogger.warn(key, { key }, `${key} does not match the schemas: ${message}`);
+    for (const listener of this.#listeners) listener();
+    if (config.nats?.schemaBucket === undefined || this.#bucket !== undefined) this.#markComplete();
+  }
+
+  #logIgnored(): void {
+    for (const text of this.#current.ignored) this.#logger.warn(text, {}, text);
+  }
+
+  #fail(problem: string): void {
+    this.#problem = problem;
+    this.#onFailure();
+  }
+
+  #markComplete(): void {
+    this.#problem = undefined;
+    this.#isComplete = true;
+    this.#complete();
+  }
+
+  /** Paths, sizes and modification times of all files. Errors of unreadable files are reported when the files are compiled. */
+  #fingerprint(): string {
+    return this.#options.config.schemas.flatMap(fingerprintsOf).join('\n');
+  }
+}
+
+/** A file that has lost all its services is probably an interrupted copy. @throws ProtogateError CONFIG_INVALID */
+function rejectLostServices(previous: Schemas, schemas: Schemas): void {
+  const servicesIn = ({ written }: Schemas) => [...written].filter((type) => type.kind === 'service');
+  const filesWithServices = new Set(servicesIn(schemas).map(({ file }) => file.proto.name));
+  for (const service of servicesIn(previous)) {
+    const { typeName: name } = service;
+    const file = service.file.proto.name;
+    const isElsewhere = schemas.registry.getService(name) !== undefined;
+    if (isElsewhere || filesWithServices.has(file) || !schemas.files.has(file)) continue;
+    const message = `${file} no longer defines a service, such as ${name}: copy the complete file again; to remove the service, delete the file or restart the gateway`;
+    throw new ProtogateError('CONFIG_INVALID', message);
+  }
+}
+
+function fingerprintsOf(path: string): readonly string[] {
+  try {
+    const files = statSync(path).isDirectory() ? listFolder(path) : [path];
+    return files.map((file) => {
+      const { size, mtimeMs } = statSync(file);
+      return `${file} ${size} ${mtimeMs}`;
+    });
+  } catch {
+    return [`${path} cannot be read`];
+  }
+}

@@ -1,0 +1,332 @@
+import { ProtogateError } from '../../common/errors.ts';
+import { tableText } from '../../common/excerpt.ts';
+import type { Logger } from '../../common/logger.ts';
+import { TaskQueue } from '../../common/task-queue.ts';
+import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import type { Correction, DeadLetter, DeadLetterStream, DeadLetterSummary, DeadLetters } from '../api/dead-letters.ts';
+import type { NatsConnection } from '../nats/client/connection.ts';
+import {
+  jetstreamErrorCode,
+  MESSAGE_NOT_FOUND,
+  MESSAGE_TOO_LARGE,
+  natsErrorCode,
+  STREAM_NOT_FOUND,
+  toNatsError,
+} from '../nats/client/errors.ts';
+import { readStoredMessage } from '../nats/client/header-decoder.ts';
+import {
+  type JetStreamClient,
+  type JetStreamManager,
+  nanos,
+  type PublishAck,
+  type StoredMessage,
+  type StreamInfo,
+  type StreamMessage,
+  type StreamPublishOptions,
+} from '../nats/client/jetstream.ts';
+import {
+  deadLetterHeaders,
+  deadLetterId,
+  type Failure,
+  isReplayable,
+  markBodyOmitted,
+  readDeadLetter,
+  replayHeaders,
+} from './dead-letter.ts';
+import { limitLossesOf } from './durability.ts';
+import { originsOf, takesSubject } from './stream-subjects.ts';
+
+export interface DeadLetterQueueOptions {
+  readonly connection: NatsConnection;
+  /** Names of the dead-letter streams, each with the streams that use it. */
+  readonly streams: ReadonlyMap<string, readonly string[]>;
+  readonly logger: Logger;
+}
+
+const TIMEOUT_MS = 5000;
+/**
+ * Maximum messages that the server sends at the same time. It disconnects a client if more than `max_pending` bytes wait to be sent to it (by
+ * default 64 MiB), and a message can have 1 MiB or more.
+ */
+const MAX_READS = 2;
+/** Maximum lists and replays at the same time. They keep what they have read in memory. */
+const MAX_LISTS_AND_REPLAYS = 4;
+/** Maximum reads that wait, and maximum lists and replays. Further ones fail with SHED. */
+const MAX_WAITING = 64;
+/** Maximum length of a text in a list, in characters. Any client that can write to the stream chooses the texts. */
+const MAX_TEXT = 1000;
+/**
+ * Deduplication time of a new dead-letter stream. If a gateway crashes between storing and acknowledging a message, the same dead letter is
+ * stored again later. The stream then drops the second copy.
+ */
+const DUPLICATE_WINDOW_MS = 3_600_000;
+
+/** Stores messages that cannot be handled, and replays them: docs/streams.md. */
+export class DeadLetterQueue implements DeadLetters {
+  readonly #options: DeadLetterQueueOptions;
+  readonly #throttledLogger: ThrottledLogger;
+  /** Streams whose limits were checked. */
+  readonly #checkedLimits = new Set<string>();
+  readonly #reads = new TaskQueue({ name: 'reads of dead letters', maxRunning: MAX_READS, maxWaiting: MAX_WAITING });
+  readonly #listsAndReplays = new TaskQueue({
+    name: 'lists and replays of dead letters',
+    maxRunning: MAX_LISTS_AND_REPLAYS,
+    maxWaiting: MAX_WAITING,
+  });
+
+  constructor(options: DeadLetterQueueOptions) {
+    this.#options = options;
+    this.#throttledLogger = new ThrottledLogger(options.logger);
+  }
+
+  /**
+   * Finds the dead-letter stream, or creates it with the storage and replicas of the source stream, and without limits.
+   *
+   * @throws ProtogateError CONFIG_INVALID when the dead-letter stream does not accept the subject of the dead letters; the library's error
+   *   when the server does not reply
+   */
+  async ensure(stream: string, source: StreamInfo): Promise<void> {
+    const manager = await this.#manager();
+    const found = await manager.streams.info(stream).catch((thrown) => {
+      if (jetstreamErrorCode(thrown) === STREAM_NOT_FOUND) return undefined;
+      throw thrown;
+    });
+    if (found === undefined) return this.#create(manager, stream, source);
+    this.#warnOfLimits(found);
+    const subject = subjectOf(stream, source.config.name);
+    if (takesSubject(found, subject)) return;
+    const advice = `add ${subjectOf(stream, '>')} to its subjects (nats stream edit ${stream} --subjects …)`;
+    throw new ProtogateError('CONFIG_INVALID', `the dead-letter stream ${stream} does not accept ${subject}: ${advice}`);
+  }
+
+  /** Resolves when the server has stored the letter, otherwise rejects. Recreates a deleted stream for the next attempt. */
+  async store(stream: string, message: StreamMessage, failure: Failure): Promise<void> {
+    const headers = deadLetterHeaders(message, failure);
+    const msgID = deadLetterId(message, failure.durable);
+    const publish = (body: Uint8Array) => this.#publish(stream, subjectOf(stream, message.info.stream), body, { headers, msgID });
+    try {
+      await publish(message.data);
+    } catch (thrown) {
+      if (hasNoStream(thrown)) await this.ensure(stream, await (await this.#manager()).streams.info(message.info.stream));
+      if (!isTooLarge(thrown)) throw thrown;
+      const { streamSequence } = message.info;
+      const text = 'storing a dead letter without its body: with the added headers it exceeds the limit of the server';
+      const fields = { stream, source: message.info.stream, sequence: streamSequence, bytes: message.data.length };
+      this.#throttledLogger.error(stream, fields, text);
+      markBodyOmitted(headers, message.data.length);
+      await publish(new Uint8Array(0));
+    }
+  }
+
+  async streams(): Promise<readonly DeadLetterStream[]> {
+    return Promise.all(
+      [...this.#options.streams].map(async ([stream, sources]) => {
+        const info = await this.#ifStreamExists(this.#request((manager) => manager.streams.info(stream)));
+        const { messages, bytes, last_seq } = info?.state ?? { messages: 0, bytes: 0, last_seq: 0 };
+        return { stream, sources, messages, bytes, lastSequence: last_seq };
+      }),
+    );
+  }
+
+  async list(stream: string, after: number, limit: number, signal?: AbortSignal): Promise<readonly DeadLetterSummary[]> {
+    this.#checkName(stream);
+    return this.#listsAndReplays.run(async () => {
+      const listed: DeadLetterSummary[] = [];
+      for (let next = after + 1; listed.length < limit; ) {
+        signal?.throwIfAborted();
+        const stored = await this.#find(stream, next, true);
+        if (stored === undefined) break;
+        listed.push(summaryOf(readDeadLetter(stored)));
+        next = stored.seq + 1;
+      }
+      return listed;
+    });
+  }
+
+  async read(stream: string, sequence: number): Promise<DeadLetter> {
+    return readDeadLetter(await this.#get(stream, sequence));
+  }
+
+  replay(stream: string, sequence: number, correction?: Correction): Promise<void> {
+    return this.#listsAndReplays.run(() => this.#replay(stream, sequence, correction));
+  }
+
+  async #replay(stream: string, sequence: number, correction: Correction | undefined): Promise<void> {
+    const stored = await this.#get(stream, sequence);
+    const { subject, body, stream: source } = readDeadLetter(stored);
+    if (body === null && correction === undefined)
+      throw new ProtogateError(
+        'BAD_REQUEST',
+        `dead letter ${sequence} cannot be replayed: it was stored without its body, which was too large; send a smaller one`,
+      );
+    if (!isReplayable(stored))
+      throw new ProtogateError('BAD_REQUEST', `dead letter ${sequence} cannot be replayed: its headers could not be read`);
+    // A client that may write to the dead-letter stream must not choose where the gateway publishes.
+    if (!this.#options.streams.get(stream)?.includes(source))
+      throw new ProtogateError('BAD_REQUEST', `dead letter ${sequence} names the stream ${source}, which this gateway does not ingest`);
+    if (/^\$(?:JS|SYS|SRV)\./.test(subject))
+      throw new ProtogateError(
+        'BAD_REQUEST',
+        `dead letter ${sequence} cannot be replayed: its subject ${subject} is reserved for the server`,
+      );
+    const target = await this.#targetOf(source, subject);
+    const publish = (newId: boolean, more: Partial<StreamPublishOptions> = {}) =>
+      this.#request(() =>
+        this.#publish(target, subject, correction?.body ?? stored.data, {
+          headers: replayHeaders(stored, stream, newId, correction),
+          ...more,
+        }),
+      );
+    // The message goes to a stream that `source` copies. When `source` copies it, the server silently drops duplicates, and messages whose
+    // headers expect another stream. So send a new id and no expected stream.
+    if (target !== source) await publish(true, { expect: {} });
+    // If the message still has its original id, the server drops it within the duplicate window of the stream. Then publish it again with a
+    // new id.
+    else if ((await publish(false)).duplicate) await publish(true);
+    // Returns false when another client replayed the message at the same time. That is not an error.
+    await this.#delete(stream, sequence);
+  }
+
+  async remove(stream: string, sequence: number): Promise<void> {
+    this.#checkName(stream);
+    if (!(await this.#delete(stream, sequence))) throw notFound(stream, sequence);
+  }
+
+  async purge(stream: string): Promise<number> {
+    this.#checkName(stream);
+    return (await this.#ifStreamExists(this.#request((manager) => manager.streams.purge(stream))))?.purged ?? 0;
+  }
+
+  /** Returns the stream to replay a message to: its own stream, or the stream that it was copied from. */
+  async #targetOf(stream: string, subject: string): Promise<string> {
+    const found = await this.#ifStreamExists(this.#request((manager) => manager.streams.info(stream)));
+    if (found === undefined || takesSubject(found, subject)) return stream;
+    const origins = originsOf(found);
+    if (origins.length === 0) throw notAccepted(stream, subject);
+    const candidates = await this.#request((manager) => manager.streams.names(subject).next());
+    const target = candidates.find((name) => origins.includes(name));
+    if (target !== undefined) return target;
+    const text = `${stream} copies ${origins.join(', ')}, but none of them accepts ${subject} here: publish the message at its origin`;
+    throw new ProtogateError('BAD_REQUEST', text);
+  }
+
+  #warnOfLimits({ config }: StreamInfo): void {
+    const { name } = config;
+    const losses = [...limitLossesOf(config)];
+    if (losses.length > 0 && !this.#checkedLimits.has(name))
+      this.#options.logger.warn({ stream: name }, `the dead-letter stream ${name} has limits: ${losses.join('; ')}`);
+    this.#checkedLimits.add(name);
+  }
+
+  async #create(manager: JetStreamManager, stream: string, { config }: StreamInfo): Promise<void> {
+    await manager.streams.add({
+      name: stream,
+      subjects: [subjectOf(stream, '>')],
+      storage: config.storage,
+      num_replicas: config.num_replicas,
+      discard: 'new',
+      duplicate_window: nanos(DUPLICATE_WINDOW_MS),
+    });
+    this.#options.logger.info(
+      { stream, storage: config.storage, replicas: config.num_replicas },
+      `created the dead-letter stream ${stream}`,
+    );
+  }
+
+  /** Checks that the stream itself replied. If the stream no longer accepts the subject, another service may reply, and the message would be lost. */
+  async #publish(stream: string, subject: string, body: Uint8Array, options: Partial<StreamPublishOptions>): Promise<PublishAck> {
+    const jetStream: JetStreamClient = this.#options.connection.jetstream(TIMEOUT_MS);
+    const reply = await jetStream.publish(subject, body, { expect: { streamName: stream }, ...options }).catch((cause) => {
+      if (natsErrorCode(cause) === 'NO_RESPONDERS') throw notAccepted(stream, subject, cause);
+      throw toNatsError(cause);
+    });
+    if (reply.stream === stream) return reply;
+    throw new ProtogateError('UNREACHABLE', `the stream ${stream} did not store a message to ${subject}: another service replied there`);
+  }
+
+  /** Returns false if the dead letter does not exist. */
+  async #delete(stream: string, sequence: number): Promise<boolean> {
+    try {
+      return await this.#request((manager) => manager.streams.deleteMessage(stream, sequence, false));
+    } catch (thrown) {
+      // If the message does not exist, the server can reply with different errors. So check whether the message exists.
+      if (jetstreamErrorCode(thrown) !== undefined && (await this.#find(stream, sequence, false)) === undefined) return false;
+      throw thrown;
+    }
+  }
+
+  async #get(stream: string, sequence: number): Promise<StoredMessage> {
+    this.#checkName(stream);
+    const stored = await this.#find(stream, sequence, false);
+    if (stored === undefined) throw notFound(stream, sequence);
+    return stored;
+  }
+
+  /** Returns the dead letter with the sequence. With `orNext`, returns the next dead letter if this sequence does not exist. */
+  async #find(stream: string, seq: number, orNext: boolean): Promise<StoredMessage | undefined> {
+    const query = orNext ? { seq, next_by_subj: '>' } : { seq };
+    try {
+      const stored = await this.#reads.run(() =>
+        this.#ifStreamExists(this.#request((manager) => manager.streams.getMessage(stream, query))),
+      );
+      return stored ? readStoredMessage(stored) : undefined;
+    } catch (thrown) {
+      if (jetstreamErrorCode(thrown) === MESSAGE_NOT_FOUND) return undefined;
+      throw thrown;
+    }
+  }
+
+  #checkName(stream: string): void {
+    const { streams } = this.#options;
+    if (streams.has(stream)) return;
+    const known = streams.size === 0 ? 'none is configured' : `there are ${[...streams.keys()].join(', ')}`;
+    throw new ProtogateError('BAD_REQUEST', `${stream} is not a dead-letter stream of this gateway: ${known}`);
+  }
+
+  /** Undefined if the stream was deleted. A deleted stream has no dead letters. It is recreated for the next dead letter. */
+  async #ifStreamExists<T>(request: Promise<T>): Promise<T | undefined> {
+    return request.catch((thrown) => {
+      if (jetstreamErrorCode(thrown) === STREAM_NOT_FOUND) return undefined;
+      throw thrown;
+    });
+  }
+
+  async #request<T>(send: (manager: JetStreamManager) => Promise<T>): Promise<T> {
+    try {
+      return await send(await this.#manager());
+    } catch (thrown) {
+      if (thrown instanceof ProtogateError) throw thrown;
+      throw new ProtogateError('UNREACHABLE', `the JetStream request failed: ${toNatsError(thrown).message}`, { cause: thrown });
+    }
+  }
+
+  #manager(): Promise<JetStreamManager> {
+    return this.#options.connection.jetstreamManager(TIMEOUT_MS);
+  }
+}
+
+function summaryOf({ headers: _headers, body: _body, ...summary }: DeadLetter): DeadLetterSummary {
+  const shorten = (value: string | number) => (typeof value === 'string' ? tableText(value, MAX_TEXT) : value);
+  return Object.fromEntries(Object.entries(summary).map(([name, value]) => [name, shorten(value)])) as unknown as DeadLetterSummary;
+}
+
+function subjectOf(deadLetterStream: string, source: string): string {
+  return `dlq.${deadLetterStream}.${source}`;
+}
+
+function notFound(stream: string, sequence: number): ProtogateError {
+  return new ProtogateError('BAD_REQUEST', `there is no dead letter ${sequence} in ${stream}`);
+}
+
+function notAccepted(stream: string, subject: string, cause?: unknown): ProtogateError {
+  return new ProtogateError('UNREACHABLE', `no stream accepts ${subject}, but ${stream} should`, { cause });
+}
+
+/** True when no stream accepts the subject. */
+function hasNoStream(thrown: unknown): boolean {
+  return thrown instanceof ProtogateError && natsErrorCode(thrown.cause) === 'NO_RESPONDERS';
+}
+
+function isTooLarge(thrown: unknown): boolean {
+  return natsErrorCode(thrown) === 'TOO_LARGE' || jetstreamErrorCode(thrown) === MESSAGE_TOO_LARGE;
+}

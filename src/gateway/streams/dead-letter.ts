@@ -1,0 +1,121 @@
+import type { ProtogateError } from '../../common/errors.ts';
+import type { Correction, DeadLetter } from '../api/dead-letters.ts';
+import { headerProblem } from '../nats/client/header-decoder.ts';
+import type { StoredMessage, StreamMessage } from '../nats/client/jetstream.ts';
+import { createHeaders, type Headers } from '../nats/client/message.ts';
+import { printable } from '../nats/printable.ts';
+
+/** Header of a replayed message: the id that the message had before the replay. */
+export const MESSAGE_ID = 'Grain-Message-Id';
+const NATS_ID = 'Nats-Msg-Id';
+const PREFIX = 'Dead-Letter-';
+/** Why the original headers are missing. */
+const UNREAD = `${PREFIX}Unread-Headers`;
+
+/**
+ * Returns the message id that the grain gets. It is the same for every delivery. A replayed message keeps its first id. Other messages have the id
+ * from the publisher, or an id made of stream and sequence.
+ */
+export function messageIdOf(headers: Headers | undefined, stream: string, sequence: number): string {
+  const given = headers?.get(MESSAGE_ID) || headers?.get(NATS_ID);
+  return given || `${stream}:${sequence}`;
+}
+
+/** Why a message could not be handled. */
+export interface Failure {
+  readonly durable: string;
+  readonly error: ProtogateError;
+  readonly attempts: number;
+}
+
+/**
+ * Returns the headers of a dead letter: the original headers, and `Dead-Letter-…`. Original `Nats-…` headers are renamed, because the server would
+ * interpret them. If one of the original headers cannot be read, all original headers are omitted.
+ */
+export function deadLetterHeaders(message: StreamMessage, { durable, error, attempts }: Failure): Headers {
+  const { info, subject } = message;
+  const headers = createHeaders();
+  const problem = headerProblem(message.headers);
+  if (problem !== undefined) headers.set(UNREAD, printable(problem));
+  for (const [name, values] of (problem === undefined && message.headers) || []) {
+    if (name.toLowerCase().startsWith(PREFIX.toLowerCase())) continue;
+    for (const value of values) headers.append(isNatsHeader(name) ? `${PREFIX}${name}` : name, value);
+  }
+  const details = {
+    Stream: info.stream,
+    Durable: durable,
+    Sequence: info.streamSequence,
+    Subject: subject,
+    Id: printable(messageIdOf(message.headers, info.stream, info.streamSequence)),
+    Code: error.code,
+    Reason: printable(error.textForCaller),
+    Attempts: attempts,
+    Time: new Date(Math.floor(info.timestampNanos / 1e6)).toISOString(),
+  };
+  for (const [name, value] of Object.entries(details)) headers.set(`${PREFIX}${name}`, String(value));
+  return headers;
+}
+
+/**
+ * Id for the deduplication of dead letters. It is the same for every delivery, so a crash between storing and acknowledging creates no
+ * second letter. The id contains the timestamp of the message, so that it is different in a recreated stream.
+ */
+export function deadLetterId({ info }: StreamMessage, durable: string): string {
+  return `${info.stream}/${durable}/${info.streamSequence}@${info.timestampNanos}`;
+}
+
+/** Marks a letter that is stored without its body. */
+export function markBodyOmitted(headers: Headers, bytes: number): void {
+  headers.set(`${PREFIX}Omitted-Bytes`, String(bytes));
+}
+
+export function readDeadLetter({ seq, time, header, data }: StoredMessage): DeadLetter {
+  const detail = (name: string) => header?.get(`${PREFIX}${name}`) ?? '';
+  // fromEntries, because a publisher can name a header `__proto__`.
+  const headers = Object.fromEntries([...(header ?? [])].filter(([name]) => !name.startsWith(PREFIX) && !isNatsHeader(name)));
+  const omitted = detail('Omitted-Bytes');
+  return {
+    sequence: seq,
+    time: time.toISOString(),
+    stream: detail('Stream'),
+    durable: detail('Durable'),
+    streamSequence: Number(detail('Sequence')),
+    streamTime: detail('Time'),
+    subject: detail('Subject'),
+    id: detail('Id'),
+    code: detail('Code'),
+    reason: detail('Reason'),
+    attempts: Number(detail('Attempts')),
+    bytes: omitted === '' ? data.length : Number(omitted),
+    headers,
+    body: omitted === '' ? Buffer.from(data).toString('base64') : null,
+  };
+}
+
+/** Returns false if the original headers are missing, because the replayed message would be a different message without them. */
+export function isReplayable({ header }: StoredMessage): boolean {
+  return !header?.has(UNREAD);
+}
+
+/**
+ * Returns the headers of the replayed message. If `newId` is true, the message gets a new `Nats-Msg-Id`: with the original one, the server
+ * would drop the message as a duplicate.
+ */
+export function replayHeaders({ header, seq }: StoredMessage, deadLetterStream: string, newId: boolean, correction?: Correction): Headers {
+  const headers = createHeaders();
+  for (const [name, values] of header ?? []) {
+    if (name.startsWith(PREFIX) || isNatsHeader(name) || (correction && /^content-/i.test(name))) continue;
+    for (const value of values) headers.append(name, value);
+  }
+  if (correction) headers.set('Content-Type', correction.contentType);
+  const original = header?.get(`${PREFIX}${NATS_ID}`) ?? '';
+  // Use `Dead-Letter-Id` only if both other ids are missing, because it can contain a truncated id.
+  headers.set(MESSAGE_ID, header?.get(MESSAGE_ID) || original || header?.get(`${PREFIX}Id`) || '');
+  if (newId) headers.set(NATS_ID, `${original}@${deadLetterStream}:${seq}`);
+  else if (original !== '') headers.set(NATS_ID, original);
+  return headers;
+}
+
+function isNatsHeader(name: string): boolean {
+  return name.toLowerCase().startsWith('nats-');
+}

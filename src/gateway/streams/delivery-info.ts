@@ -1,0 +1,35 @@
+import type { StreamMessage } from '../nats/client/jetstream.ts';
+
+/** Numbers that the server assigns to one delivery of a message. */
+export interface DeliveryInfo {
+  /** How often the message was delivered, including this time. */
+  readonly deliveryCount: number;
+  /** Sequence of the message in the stream. */
+  readonly streamSequence: number;
+  /** Sequence of the delivery in the durable consumer. */
+  readonly deliverySequence: number;
+}
+
+const DOT = '.'.charCodeAt(0);
+const ZERO = '0'.charCodeAt(0);
+
+/**
+ * Parses the reply subject, `$JS.ACK.…<stream>.<durable>.<count>.<sequence>.<delivery>.…`, without allocating strings. The library's `info` creates
+ * a dozen strings per message, so it is only used for other formats.
+ */
+export function deliveryInfoReader(stream: string, durable: string): (message: StreamMessage) => DeliveryInfo {
+  const names = `.${stream}.${durable}.`;
+  return (message) => {
+    const { reply = '' } = message;
+    const begin = reply.indexOf(names);
+    if (begin < 0) return message.info;
+    let at = begin + names.length;
+    const next = () => {
+      let number = 0;
+      for (; at < reply.length && reply.charCodeAt(at) !== DOT; at++) number = number * 10 + (reply.charCodeAt(at) - ZERO);
+      at++;
+      return number;
+    };
+    return { deliveryCount: next(), streamSequence: next(), deliverySequence: next() };
+  };
+}

@@ -1,0 +1,417 @@
+import { type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { unlessAborted } from '../../common/time-limit.ts';
+import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
+import type { AnyCall, ClusterClient, ContentType } from '../api/cluster-client.ts';
+import type { PartStatus } from '../api/readiness.ts';
+import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import { readMessageHeaders } from '../nats/call-headers.ts';
+import type { NatsConnection } from '../nats/client/connection.ts';
+import { isDeleteMarker } from '../nats/client/delete-marker.ts';
+import type { StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
+import { TurnBatcher } from '../nats/turn-batcher.ts';
+import { ApiMetrics } from '../telemetry/metrics.ts';
+import { ObservedCall } from '../telemetry/observed-call.ts';
+import { Acknowledger } from './acknowledger.ts';
+import { messageIdOf } from './dead-letter.ts';
+import { DeadLetterPublisher, type DeadLetterPublisherOptions } from './dead-letter-publisher.ts';
+import { type DeliveryInfo, deliveryInfoReader } from './delivery-info.ts';
+import { type Delivery, DeliveryScheduler } from './delivery-scheduler.ts';
+import type { Durable, DurableOptions } from './durable-consumer.ts';
+import { RecentSequences } from './recent-sequences.ts';
+import { ReorderWindow } from './reorder-window.ts';
+import { StreamConsumer, type StreamLease } from './stream-consumer.ts';
+
+export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterPublisherOptions, 'deadLetter'> {
+  readonly connection: NatsConnection;
+  readonly clusters: Pick<ClusterClient, 'call'>;
+  /** Distributes messages with large bodies over turns of the event loop. */
+  readonly turns: Turns;
+  /** Converts a message to a call. @throws ProtogateError BAD_REQUEST */
+  readonly callOf: (message: StreamMessage, headers: CallHeaders) => AnyCall;
+  /** Format of all bodies. @default the `Content-Type` header */
+  readonly contentType?: ContentType | undefined;
+  /** Checks the access rules. @default every call is allowed. @throws ProtogateError DENIED */
+  readonly admit?: ((call: AnyCall, message: StreamMessage) => void) | undefined;
+  /** Returns true for an outage: an error that has nothing to do with the message. The call is then retried without a limit. */
+  readonly isOutage: (error: ApiError) => boolean;
+  /** If present, the stream is ordered: only the gateway with the lease pulls, and it handles the messages of one actor one after the other. */
+  readonly lease?: StreamLease | undefined;
+  /** Called before every start, after the dead-letter stream was checked. */
+  readonly onStream?: ((stream: StreamInfo) => Promise<void>) | undefined;
+  /** Delay before each retry. The last value is used for all further retries. */
+  readonly backoffMs: readonly number[];
+  readonly metrics?: ApiMetrics;
+  readonly logger: Logger;
+}
+
+/** Counters since the start. */
+export interface IngestionCounts {
+  /** Messages that the grain replied to and that were acknowledged. */
+  readonly acked: number;
+  /** Messages that were delivered again. */
+  readonly redelivered: number;
+  /** Failed attempts that are retried. */
+  readonly retried: number;
+  /** Messages stored in the dead-letter stream. */
+  readonly deadLettered: number;
+  /** Messages that could not be handled and were not stored, because there is no dead-letter stream. */
+  readonly givenUp: number;
+  /** Messages in flight now. */
+  readonly inFlight: number;
+}
+
+const NEW_DELIVERY = {
+  key: undefined,
+  call: undefined,
+  isScheduled: false,
+  isActive: false,
+  isStale: false,
+  isStreamDeleted: false,
+  isReleased: false,
+  skipReason: undefined,
+  retryTimer: undefined,
+};
+/**
+ * Number of extensions during one ack wait. Because there is more than one extension, a single late extension does not cause a second
+ * delivery.
+ */
+const EXTENSIONS_PER_ACK_WAIT = 3;
+/** Maximum number of messages per turn of the event loop. Higher than for requests, because no client waits for a reply. */
+const BATCH_SIZE = 64;
+/** Delay between attempts while no member can be reached. */
+const OUTAGE_RETRY_MS = 1000;
+/**
+ * When the gateway returns a message to the server, the server delivers it again after this delay. Without a delay, the server would send
+ * it to the last pull request of this gateway, which the gateway no longer reads (seen with 2.9.10).
+ */
+const NAK_DELAY_MS = 500;
+/** Number of handled messages to remember. A killed server loses the latest acknowledgements and delivers their messages again. */
+const MAX_HANDLED = 10_000;
+
+/**
+ * Calls an actor for every message of a durable consumer, at least once (docs/streams.md). A message is acknowledged when the grain has replied,
+ * or when it is stored in the dead-letter stream.
+ *
+ * **Order in ordered streams.** Each key has at most one call in progress. A failed message is retried here, while later messages with the same key
+ * wait. The server can deliver unacknowledged messages of an earlier gateway or connection again at any time, mixed with newer messages. Therefore,
+ * after each start, messages are first collected until all unacknowledged messages have arrived. Then they are handled in stream order. The same
+ * happens when a delivery is missing later.
+ */
+export class StreamIngestion {
+  readonly #options: StreamIngestionOptions;
+  readonly #consumer: StreamConsumer;
+  readonly #metrics: ApiMetrics;
+  readonly #logger: ThrottledLogger;
+  readonly #noHeaders: CallHeaders;
+  readonly #infoOf: (message: StreamMessage) => DeliveryInfo;
+  readonly #filter: SubjectPattern;
+  readonly #batcher = new TurnBatcher<StreamMessage>((message) => this.#onMessage(message), BATCH_SIZE);
+  /** Messages in flight, by sequence. */
+  readonly #inFlight = new Map<number, Delivery>();
+  readonly #scheduler: DeliveryScheduler;
+  readonly #handled = new RecentSequences(MAX_HANDLED);
+  readonly #acknowledger: Acknowledger;
+  /** Used in ordered streams only. */
+  readonly #reorderWindow = new ReorderWindow(
+    () => this.#hasAllOutstanding(),
+    () => this.#scheduleInOrder(),
+  );
+  readonly #deadLetters: DeadLetterPublisher;
+  readonly #counts = { acked: 0, redelivered: 0, retried: 0, deadLettered: 0, givenUp: 0 };
+  #streamCreated = '';
+  /** Maximum number of messages in flight, for all gateways. */
+  #maxAckPending = 0;
+  /** Key of the last message that got a reply. */
+  #lastRepliedKey: string | undefined;
+  /** Delivery sequence of the last message. Undefined after each start. */
+  #lastDelivery: number | undefined;
+  #ackWaitTimer: NodeJS.Timeout | undefined;
+  #draining = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(options: StreamIngestionOptions) {
+    const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
+    this.#options = options;
+    this.#metrics = options.metrics ?? new ApiMetrics();
+    this.#logger = new ThrottledLogger(logger);
+    this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger: this.#logger });
+    this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
+    this.#infoOf = deliveryInfoReader(stream, durable);
+    this.#filter = SubjectPattern.parse(filter);
+    this.#noHeaders = contentType === undefined ? NO_HEADERS : noHeaders(contentType);
+    this.#scheduler = new DeliveryScheduler({
+      ordered: lease !== undefined,
+      canStart: () => !this.#draining && this.#hasLease && !this.#reorderWindow.isOpen,
+      start: (delivery) => this.#start(delivery),
+    });
+    this.#consumer = new StreamConsumer({
+      ...{ connection, stream, durable, filter, maxInFlight, maxDeliver, lease, logger },
+      check: async (found) => {
+        await deadLetter?.queue.ensure(deadLetter.stream, found);
+        await onStream?.(found);
+      },
+      onLeaseLost: () => this.#releaseWaiting(),
+      onStart: (found) => this.#onConsumerStart(found),
+      onMessage: (message) => this.#batcher.add(message),
+    });
+  }
+
+  /** Starts to pull. Creates the durable and the dead-letter stream if necessary. See `StreamConsumer.start`. */
+  start(): Promise<void> {
+    return this.#consumer.start();
+  }
+
+  status(): PartStatus {
+    return this.#draining ? { ready: false, detail: `draining, ${this.#inFlight.size} messages in flight` } : this.#consumer.status();
+  }
+
+  counts(): IngestionCounts {
+    return { ...this.#counts, inFlight: this.#inFlight.size };
+  }
+
+  /** The current state of the durable on the server. Rejects when the server does not reply. */
+  info(): ReturnType<StreamConsumer['info']> {
+    return this.#consumer.info();
+  }
+
+  /** Stops pulling, returns waiting messages to the server, and waits for the calls in progress. The signal ends the wait. */
+  async drain(signal?: AbortSignal): Promise<void> {
+    const { lease } = this.#options;
+    this.#draining = true;
+    await this.#consumer.stop();
+    this.#batcher.flush();
+    this.#reorderWindow.stop();
+    for (const delivery of [...this.#inFlight.values()]) if (!delivery.isActive) this.#nak(delivery);
+    const idle = new Promise<void>((resolve) => {
+      this.#onIdle = resolve;
+    });
+    if (this.#inFlight.size > 0) await unlessAborted(idle, signal);
+    clearInterval(this.#ackWaitTimer);
+    this.#acknowledger.flush();
+    await this.#options.connection.flush(signal);
+    if (lease !== undefined) await unlessAborted(lease.release(), signal);
+  }
+
+  /** Forgets waiting messages. The server delivers them again, to this or another gateway. Calls in progress cannot be cancelled. */
+  #releaseWaiting(): void {
+    this.#batcher.flush();
+    const deliveries = [...this.#inFlight.values()];
+    // Mark all deliveries first. Otherwise the release of one delivery would start the next delivery with the same key.
+    for (const delivery of deliveries) delivery.isStale = true;
+    for (const delivery of deliveries) if (!delivery.isActive) this.#release(delivery);
+  }
+
+  #onConsumerStart({ stream, consumer, ackWaitMs }: Durable): void {
+    this.#maxAckPending = consumer.config.max_ack_pending ?? this.#options.maxInFlight;
+    if (String(stream.created) !== this.#streamCreated) this.#forgetStream();
+    this.#streamCreated = String(stream.created);
+    this.#acknowledger.sendPending();
+    clearInterval(this.#ackWaitTimer);
+    this.#ackWaitTimer = setInterval(() => this.#extendAckWait(), ackWaitMs / EXTENSIONS_PER_ACK_WAIT);
+    this.#lastDelivery = undefined;
+    if (this.#options.lease !== undefined) this.#reorderWindow.open();
+  }
+
+  /** Removes everything stored about the messages of a deleted stream. In the recreated stream, the sequences start at 1 again. */
+  #forgetStream(): void {
+    this.#releaseWaiting();
+    for (const delivery of this.#inFlight.values()) delivery.isStreamDeleted = true;
+    this.#inFlight.clear();
+    this.#handled.clear();
+    this.#acknowledger.discardPending();
+  }
+
+  #onMessage(message: StreamMessage): void {
+    const { streamSequence: sequence, deliverySequence, deliveryCount } = this.#infoOf(message);
+    const isNext = this.#lastDelivery === undefined || deliverySequence === this.#lastDelivery + 1;
+    this.#lastDelivery = deliverySequence;
+    // A delivery is missing: the server sent that message to a frozen gateway whose pull request was still open. The server will deliver
+    // the missing message again, after newer messages.
+    if (!isNext && this.#options.lease?.held) this.#reorderWindow.open();
+    if (deliveryCount > 1) this.#counts.redelivered++;
+    const isWanted = this.#filter.matches(message.subject) && !isDeleteMarker(message);
+    if (!isWanted || this.#handled.has(sequence)) {
+      this.#acknowledger.ack(message);
+      return;
+    }
+    // Ignore a second delivery of a message in flight. It happens when the ack wait was extended too late.
+    if (this.#inFlight.has(sequence)) return;
+    const attempts = this.#options.lease === undefined ? deliveryCount - 1 : 0;
+    const delivery = { message, sequence, attempts, ...NEW_DELIVERY };
+    this.#inFlight.set(sequence, delivery);
+    if (this.#draining) this.#nak(delivery);
+    else if (!this.#reorderWindow.isOpen) this.#schedule(delivery);
+  }
+
+  /** True when every unacknowledged message of the durable is in flight here. */
+  async #hasAllOutstanding(): Promise<boolean> {
+    const before = [...this.#inFlight.values()].filter(({ isStale }) => !isStale);
+    const outstanding = await this.#consumer.info().then(
+      (info) => info.num_ack_pending,
+      () => Number.POSITIVE_INFINITY,
+    );
+    // Count only messages that were in flight both before and after the request: only these were certainly unacknowledged when the server
+    // counted.
+    return outstanding <= before.filter(({ sequence }) => this.#inFlight.has(sequence)).length;
+  }
+
+  #scheduleInOrder(): void {
+    const collected = [...this.#inFlight.values()].filter(({ isScheduled }) => !isScheduled);
+    for (const delivery of collected.sort((a, b) => a.sequence - b.sequence)) this.#schedule(delivery);
+    // This also starts deliveries that were scheduled earlier and became the first of their key while the window was open.
+    this.#scheduler.startHeads();
+  }
+
+  #schedule(delivery: Delivery): void {
+    delivery.isScheduled = true;
+    let call: AnyCall;
+    try {
+      call = this.#parseCall(delivery);
+    } catch (thrown) {
+      this.#onFailure(delivery, thrown);
+      return;
+    }
+    this.#scheduler.add(delivery, call);
+  }
+
+  #parseCall({ message, sequence }: Delivery): AnyCall {
+    const { callOf, contentType, admit, stream } = this.#options;
+    const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
+    const id = messageIdOf(message.headers, stream, sequence);
+    const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
+    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
+    admit?.(call, message);
+    return call;
+  }
+
+  #start(delivery: Delivery): void {
+    const { call, skipReason } = delivery;
+    if (skipReason !== undefined) void this.#deadLetter(delivery, skipReason);
+    else if (call !== undefined) this.#call(delivery, call);
+    else this.#schedule(delivery);
+  }
+
+  #call(delivery: Delivery, call: AnyCall): void {
+    delivery.isActive = true;
+    delivery.attempts++;
+    const { clusters, turns, stream } = this.#options;
+    const observed = ObservedCall.ofMessage(this.#metrics, 'stream', delivery.message.subject, call);
+    const send = () =>
+      call.body.length > LARGE_BODY_BYTES ? turns.next(`stream ${stream}`).then(() => clusters.call(call)) : clusters.call(call);
+    observed.run(send).then(
+      () => {
+        observed.end('OK');
+        this.#lastRepliedKey = delivery.key;
+        this.#scheduler.onCallEnded(delivery);
+        this.#complete(delivery, 'acked');
+      },
+      (thrown: unknown) => {
+        const { code, message } = apiErrorOf(thrown);
+        observed.end(code, message);
+        this.#scheduler.onCallEnded(delivery);
+        this.#onFailure(delivery, thrown);
+      },
+    );
+  }
+
+  #onFailure(delivery: Delivery, thrown: unknown): void {
+    const error = apiErrorOf(thrown);
+    delivery.isActive = false;
+    if (this.#draining || !this.#hasLease || delivery.isStale) this.#nak(delivery);
+    else if (this.#options.isOutage(error)) this.#retryOutage(delivery, error);
+    else if (isPermanent(error) || delivery.attempts >= this.#options.maxDeliver) void this.#deadLetter(delivery, error);
+    else this.#retry(delivery, error, thrown);
+  }
+
+  #retryOutage(delivery: Delivery, { code, message }: ApiError): void {
+    // If the message could not be parsed, for example because its schema is missing, parse it again. A message that cannot be parsed does
+    // not use up an attempt.
+    if (delivery.call === undefined) delivery.isScheduled = false;
+    else delivery.attempts--;
+    this.#logger.warn('outage', { stream: this.#options.stream, code }, `messages wait: ${message}`);
+    this.#scheduler.retryAfter(delivery, OUTAGE_RETRY_MS);
+  }
+
+  #retry(delivery: Delivery, { code, message }: ApiError, thrown: unknown): void {
+    const { backoffMs, stream, lease } = this.#options;
+    const { sequence, attempts } = delivery;
+    this.#counts.retried++;
+    const cause = code === 'INTERNAL' ? { err: toError(thrown) } : undefined;
+    const fields = { stream, subject: delivery.message.subject, sequence, code, attempts, ...cause };
+    this.#logger.warn(code, fields, `a message could not be handled: ${message}; retrying`);
+    const delayMs = backoffMs[Math.min(attempts, backoffMs.length) - 1] ?? 0;
+    if (lease !== undefined) this.#scheduler.retryAfter(delivery, delayMs);
+    else {
+      // In an unordered stream, any gateway can retry the message.
+      this.#acknowledger.nak(delivery.message, delayMs);
+      this.#release(delivery);
+    }
+  }
+
+  async #deadLetter(delivery: Delivery, error: ApiError): Promise<void> {
+    delivery.isActive = true;
+    const { message, attempts } = delivery;
+    const canRetry = () => !this.#draining && this.#hasLease && !delivery.isStale;
+    const outcome = await this.#deadLetters.publish(message, error, attempts, canRetry);
+    if (outcome === 'deadLettered' && attempts > 0) this.#skipWaiting(delivery, error);
+    if (outcome !== undefined) this.#complete(delivery, outcome);
+    else this.#nak(delivery);
+  }
+
+  /**
+   * If an actor does not reply, dead-letters its waiting messages without a call. Otherwise the gateway would wait for the timeout of each
+   * message, and the messages of all actors would be delayed for hours. This is done only if other actors reply, and if the messages of
+   * this actor fill more than half of the in-flight limit.
+   */
+  #skipWaiting({ key }: Delivery, { code, message }: ApiError): void {
+    if (key === undefined || (code !== 'TIMEOUT' && code !== 'UNREACHABLE')) return;
+    const waiting = this.#scheduler.withKey(key);
+    if (waiting.length * 2 <= this.#maxAckPending || this.#lastRepliedKey === undefined || this.#lastRepliedKey === key) return;
+    const reason = new ProtogateError(code, `not tried: the message before it got no reply (${message})`) as ApiError;
+    for (const delivery of waiting) delivery.skipReason = reason;
+  }
+
+  #complete(delivery: Delivery, outcome: 'acked' | 'deadLettered' | 'givenUp'): void {
+    // Remember the message even without the lease. This gateway can acquire the lease again and get the message a second time.
+    if (!delivery.isStreamDeleted) this.#handled.add(delivery.sequence);
+    // Without the lease, do not acknowledge: another gateway may have the message, and acknowledges it itself.
+    if (this.#hasLease && !delivery.isStreamDeleted) {
+      this.#counts[outcome]++;
+      if (outcome === 'acked') this.#acknowledger.ack(delivery.message);
+      else this.#acknowledger.term(delivery.message);
+    }
+    this.#release(delivery);
+  }
+
+  /** Returns the message to the server. Without the lease, the server delivers it again after the ack wait. */
+  #nak(delivery: Delivery): void {
+    if (this.#hasLease && !delivery.isStreamDeleted) this.#acknowledger.nak(delivery.message, NAK_DELAY_MS);
+    this.#release(delivery);
+  }
+
+  /** Removes a message that is no longer in flight. The next message with the same key can start then. */
+  #release(delivery: Delivery): void {
+    if (!delivery.isStreamDeleted) this.#inFlight.delete(delivery.sequence);
+    this.#scheduler.remove(delivery);
+    if (this.#inFlight.size === 0) this.#onIdle?.();
+  }
+
+  /** Always true in an unordered stream. */
+  get #hasLease(): boolean {
+    return this.#options.lease?.held ?? true;
+  }
+
+  /** Extends the ack wait, so that the server does not deliver the messages in flight again. */
+  #extendAckWait(): void {
+    if (!this.#hasLease) return;
+    for (const { message } of this.#inFlight.values()) this.#acknowledger.inProgress(message);
+  }
+}
+
+/** True when a retry cannot help. Internal errors are retried, so that no message is lost because of a temporary defect. */
+function isPermanent({ retryable, code }: ApiError): boolean {
+  return !retryable && code !== 'INTERNAL';
+}

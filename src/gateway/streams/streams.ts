@@ -1,0 +1,169 @@
+import { randomUUID } from 'node:crypto';
+import type { ApiError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import { Lease, type Persistence } from '../../member/state/index.ts';
+import type { ClusterClient } from '../api/cluster-client.ts';
+import type { DeadLetters } from '../api/dead-letters.ts';
+import type { PartStatus } from '../api/readiness.ts';
+import type { Turns } from '../api/turns.ts';
+import { filterOf } from '../checks/streams.ts';
+import type { Access } from '../clusters/access.ts';
+import { AmbiguousKind } from '../clusters/kind-names.ts';
+import { NotJoined } from '../clusters/membership.ts';
+import { KindUnresponsive } from '../clusters/unresponsive-kinds.ts';
+import type { RouteConfig, StreamConfig } from '../config/index.ts';
+import {
+  DeadLetterQueue,
+  type NatsConnection,
+  originsOf,
+  type ReplySubjects,
+  type StreamInfo,
+  StreamIngestion,
+  subjectsOf,
+} from '../nats/index.ts';
+import { NatsStore } from '../nats/nats-store.ts';
+import { compileRoute, findSchemaProblems, SubjectPattern } from '../routes/index.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import { KindNotDescribed } from '../schemas/schemas.ts';
+import type { ApiMetrics } from '../telemetry/metrics.ts';
+
+export interface StreamsOptions {
+  readonly streams: readonly StreamConfig[];
+  /** Routes of the NATS API. They can receive the same messages as a stream. */
+  readonly routes: readonly RouteConfig[];
+  readonly connection: NatsConnection;
+  /** Refuses replies to subjects that a stream stores. Otherwise such replies would be ingested as messages. */
+  readonly replies: Pick<ReplySubjects, 'refuse'>;
+  /** Identifies this process. */
+  readonly id: string;
+  readonly clusters: ClusterClient;
+  readonly access: Access;
+  readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
+  readonly turns: Turns;
+  /** See `compileRoute`. */
+  readonly ignoreCase: boolean;
+  readonly metrics: ApiMetrics;
+  readonly logger: Logger;
+}
+
+/** KV bucket with the leases of ordered streams. Only the owner of the lease consumes. */
+const LEASE_BUCKET = 'protogate_leases';
+const API_TIMEOUT_MS = 5000;
+
+/** Ingests the streams of the configuration and manages their dead letters. */
+export class Streams {
+  readonly deadLetters: DeadLetters;
+  readonly ingestions: readonly { readonly config: StreamConfig; readonly ingestion: StreamIngestion }[];
+
+  constructor(options: StreamsOptions) {
+    const { streams, connection, logger } = options;
+    /** For each dead-letter stream: the streams that use it. */
+    const sources = new Map<string, string[]>();
+    for (const { stream, deadLetter } of streams) {
+      if (deadLetter !== undefined) sources.set(deadLetter.stream, [...(sources.get(deadLetter.stream) ?? []), stream]);
+    }
+    const queue = new DeadLetterQueue({ connection, streams: sources, logger });
+    this.deadLetters = queue;
+    this.ingestions = streams.map((config) => ({ config, ingestion: ingestionOf(config, queue, options) }));
+  }
+
+  /** Starts to consume. Resolves after the first attempt to find each stream. A stream that cannot be used is retried. */
+  async start(): Promise<void> {
+    await Promise.all(this.ingestions.map(({ ingestion }) => ingestion.start()));
+  }
+
+  /** The status of the first stream that is not ready. Undefined if all streams are ready. */
+  problem(): PartStatus | undefined {
+    for (const { config, ingestion } of this.ingestions) {
+      const { ready, detail } = ingestion.status();
+      if (!ready) return { ready, detail: `stream ${config.stream}: ${detail}` };
+    }
+    return undefined;
+  }
+
+  /** Stops consuming and completes the messages in flight. All other messages go back to the server. @param signal ends the wait */
+  async drain(signal: AbortSignal): Promise<void> {
+    await Promise.all(this.ingestions.map(({ ingestion }) => ingestion.drain(signal)));
+  }
+}
+
+function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: StreamsOptions): StreamIngestion {
+  const { stream, durable, route, ordered, maxInFlight, maxDeliver, backoff, deadLetter } = config;
+  const { connection, id, clusters, access, schemas, turns, ignoreCase, metrics, logger } = options;
+  const { pattern, contentType, callOf } = compileRoute(route, filterOf(config), ignoreCase);
+  // BAD_REQUEST can also mean that the schemas are incomplete.
+  const lacksSchema = (error: ApiError): boolean =>
+    error instanceof KindNotDescribed || schemas.incomplete || findSchemaProblems([route], schemas.current, ignoreCase).length > 0;
+  const kindIsFixed = !route.kind?.includes('$');
+  let isFirst = true;
+  return new StreamIngestion({
+    ...{
+      connection,
+      clusters,
+      stream,
+      durable,
+      filter: pattern.text,
+      callOf,
+      contentType,
+      maxInFlight,
+      maxDeliver,
+      turns,
+      metrics,
+      logger,
+    },
+    backoffMs: backoff,
+    deadLetter: deadLetter && { queue, stream: deadLetter.stream },
+    onStream: async (found) => {
+      options.replies.refuse(await writableSubjects(found, deadLetter?.stream, connection));
+      if (isFirst) warnAboutRoutes(found, options);
+      isFirst = false;
+    },
+    admit: access.restricts ? (call, { subject }) => access.admitNats(subject, call) : undefined,
+    // SHED is an outage, because the message was not sent. NO_SUCH_KIND is an outage only if the configuration names the kind. If the
+    // message names the kind, this kind may never exist.
+    isOutage: (error) =>
+      error instanceof KindUnresponsive ||
+      error instanceof NotJoined ||
+      error instanceof AmbiguousKind ||
+      error.code === 'SHED' ||
+      (error.code === 'NO_SUCH_KIND' && kindIsFixed) ||
+      (error.code === 'BAD_REQUEST' && lacksSchema(error)),
+    lease:
+      ordered &&
+      new Lease({
+        open: (signal) => openLeases(stream, connection, signal),
+        key: { kind: stream, identity: durable },
+        owner: `${id} ${randomUUID()}`,
+        logger,
+      }),
+  });
+}
+
+/** Warns about routes for subjects that a stream also stores. This is not an error, because it works for messages without a reply. */
+function warnAboutRoutes(found: StreamInfo, { routes, logger }: StreamsOptions): void {
+  const stored = subjectsOf(found).map(SubjectPattern.parse);
+  const stream = found.config.name;
+  for (const { from, subject = '' } of routes) {
+    if (from === 'topic') continue;
+    const pattern = SubjectPattern.parse(subject);
+    if (!stored.some((other) => other.overlaps(pattern))) continue;
+    const text = `stream ${stream} also stores the messages of the route for ${subject}: requests get the reply of the stream, not of the actor, and ingested messages are handled twice`;
+    logger.warn({ stream, subject }, text);
+  }
+}
+
+/** The subjects of the stream, of its sources, and of its dead-letter stream. Streams in other accounts are ignored. */
+async function writableSubjects(stream: StreamInfo, deadLetters: string | undefined, connection: NatsConnection): Promise<string[]> {
+  const manager = await connection.jetstreamManager(API_TIMEOUT_MS);
+  const others = [...originsOf(stream), ...(deadLetters === undefined ? [] : [deadLetters])];
+  const found = await Promise.all(others.map((name) => manager.streams.info(name).catch(() => undefined)));
+  return [stream, ...found].flatMap((info) => (info === undefined ? [] : subjectsOf(info)));
+}
+
+/** Gives the lease bucket as many replicas as the stream, so that it is equally available. */
+async function openLeases(stream: string, connection: NatsConnection, signal: AbortSignal): Promise<Persistence> {
+  await connection.ready(signal);
+  const manager = await connection.jetstreamManager(API_TIMEOUT_MS);
+  const { config } = await manager.streams.info(stream);
+  return NatsStore.open({ connection, bucket: LEASE_BUCKET, replicas: config.num_replicas }, signal);
+}

@@ -1,0 +1,69 @@
+import type { AnyCall, GrainCall } from '../api/cluster-client.ts';
+import type { OutcomeCode } from './call-counts.ts';
+
+/** The parts of a call that viewers see, besides its result. */
+export interface TappedNames {
+  /** The subject of the message. Absent if the call did not come over NATS. */
+  readonly subject?: string;
+  readonly kind?: string;
+  readonly identity?: string;
+  readonly method?: string;
+  /** Instead of a kind: the topic, or the id of the actor. */
+  readonly topic?: string;
+  readonly actor?: string;
+  /** The beginning of the body. In base64 if it is not JSON. */
+  readonly body?: string;
+}
+
+/** A call that has ended. */
+export interface TappedCall extends TappedNames {
+  /** When the call began, in ms since 1970. */
+  readonly at: number;
+  /** `nats`, `http`, `stream`, or the name of the membership of the caller. */
+  readonly from: string;
+  readonly code: OutcomeCode;
+  readonly ms: number;
+}
+
+/** Maximum size of a body that viewers see. */
+const MAX_BODY_BYTES = 1024;
+
+/** Shows the calls of a gateway to viewers, while there are any. */
+export class CallTap {
+  readonly #viewers = new Set<(call: TappedCall) => void>();
+
+  /** Whether anybody wants to see the calls. */
+  get isOpen(): boolean {
+    return this.#viewers.size > 0;
+  }
+
+  /** Passes each call to the viewer, if the call began after this. The returned function ends it. */
+  open(viewer: (call: TappedCall) => void): () => void {
+    this.#viewers.add(viewer);
+    return () => this.#viewers.delete(viewer);
+  }
+
+  /**
+   * Returns no reference to the call, because its body can be large. Undefined without a viewer.
+   * @param call undefined if the message cannot be read
+   */
+  namesIn(call: AnyCall | undefined, subject?: string): TappedNames | undefined {
+    if (!this.isOpen) return undefined;
+    return { ...(subject !== undefined && { subject }), ...(call && { ...targetOf(call), body: bodyOf(call) }) };
+  }
+
+  show(call: TappedCall): void {
+    for (const viewer of this.#viewers) viewer(call);
+  }
+}
+
+function targetOf(call: AnyCall): Pick<TappedNames, 'topic' | 'actor'> | Pick<GrainCall, 'kind' | 'identity' | 'method'> {
+  if ('topic' in call) return { topic: call.topic };
+  if ('actor' in call) return { actor: call.actor.id };
+  return { kind: call.kind, identity: call.identity, method: call.method };
+}
+
+function bodyOf({ body, contentType }: AnyCall): string {
+  const start = Buffer.from(body.buffer, body.byteOffset, Math.min(body.length, MAX_BODY_BYTES));
+  return start.toString(contentType === 'application/json' ? 'utf8' : 'base64') + (body.length > MAX_BODY_BYTES ? '…' : '');
+}

@@ -1,0 +1,156 @@
+import { ProtogateError } from '../../../common/errors.ts';
+import { type ActorSystem, PID } from '../../actor/index.ts';
+import {
+  type Dialect,
+  type IdentityLookup,
+  type IdentityLookupContext,
+  type IdentityLookupFactory,
+  isClusterDialect,
+  type LookupName,
+  lookupsOf,
+} from '../../dialects/index.ts';
+import type { Remote } from '../../remote/remote.ts';
+import { hasActor } from '../liveness/has-actor.ts';
+import { addressOf, type Member } from '../members/member.ts';
+import type { MemberList } from '../members/member-list.ts';
+import type { ClusterTopology } from '../members/topology.ts';
+import { ownerLookup } from './owner-lookup.ts';
+
+const MAX_MEMBERS = 3;
+
+export interface LookupChoiceDeps {
+  readonly dialect: Dialect;
+  readonly remote: Remote;
+  readonly members: MemberList;
+  readonly context: IdentityLookupContext;
+  /** Undefined = use the lookup of the other members. */
+  readonly configured: LookupName | undefined;
+}
+
+/** The members accept only clients. */
+export class ClientsOnly extends ProtogateError {}
+
+/**
+ * Selects the identity lookup of this member. All members of a cluster must use the same lookup. C# members with PartitionIdentity wait for
+ * a reply of every member whenever the list changes, and activate nothing while any member does not reply (cluster.md §4.4).
+ */
+export class LookupChoice {
+  readonly #deps: LookupChoiceDeps;
+  #name: LookupName;
+  #current: IdentityLookup;
+  /** Ids of the members that were asked, and use our lookup. */
+  #agreeing: ReadonlySet<string> = new Set();
+
+  /** @throws CONFIG_INVALID for a lookup that the dialect does not have */
+  constructor(deps: LookupChoiceDeps) {
+    this.#deps = deps;
+    this.#name = deps.configured ?? deps.dialect.ownership.lookup;
+    this.#current = this.#create(this.#name);
+  }
+
+  get name(): LookupName {
+    return this.#name;
+  }
+
+  get current(): IdentityLookup {
+    return this.#current;
+  }
+
+  /**
+   * Switches to the lookup of the other members. Call this method before the other members can see this one, because the lookup must not
+   * change after the first request.
+   * @throws CONFIG_INVALID if the configured lookup differs from theirs; the errors of `lookupOf`
+   */
+  async agree(others: readonly Member[], signal?: AbortSignal): Promise<void> {
+    const { configured, dialect, context } = this.#deps;
+    const theirs = others.length === 0 ? undefined : await lookupOf(others, dialect, context.system, signal);
+    if (configured !== undefined && theirs !== undefined && configured !== theirs) {
+      const text = `the other members use the identity lookup ${theirs}, not ${configured}: remove memberships[].lookup, or set it to ${theirs}`;
+      throw new ProtogateError('CONFIG_INVALID', text);
+    }
+    this.#agreeing = new Set(others.map(({ id }) => id));
+    const name = configured ?? theirs ?? dialect.defaultLookup;
+    if (name === this.#name) return;
+    this.#current.close();
+    for (const id of this.#current.processes.keys()) context.system.registry.remove(new PID(context.system.address, id));
+    this.#name = name;
+    this.#current = this.#create(name);
+  }
+
+  /**
+   * Returns the lookup of the other members if it differs from ours. Asks them only if all members that used our lookup have left. While one
+   * of these is there, a new member with another lookup is wrong, and not this one.
+   * @throws the errors of `lookupOf`
+   */
+  async findMismatch({ members }: ClusterTopology): Promise<LookupName | undefined> {
+    const { dialect, context } = this.#deps;
+    const others = members.filter(({ id }) => id !== context.system.id);
+    if (others.length === 0 || others.some(({ id }) => this.#agreeing.has(id))) return undefined;
+    const theirs = await lookupOf(others, dialect, context.system);
+    if (theirs !== this.#name) return theirs;
+    this.#agreeing = new Set(others.map(({ id }) => id));
+    return undefined;
+  }
+
+  #create(name: LookupName): IdentityLookup {
+    const { dialect, members, remote, context } = this.#deps;
+    const factory = factoryOf(dialect, members, name);
+    if (factory.create === undefined) {
+      throw new ClientsOnly(
+        'CONFIG_INVALID',
+        `the members store identities in a database (lookup ${name}), so this process can only be a client there`,
+      );
+    }
+    remote.serialization.registerFramework(...factory.messages);
+    remote.markUrgent(...factory.urgentTypes);
+    const lookup = factory.create(context);
+    for (const [id, process] of lookup.processes) {
+      context.system.registry.add(id, process);
+      remote.protectedIds.add(id);
+    }
+    if (lookup.resolve !== undefined) context.system.registry.registerLocalResolver((pid) => lookup.resolve?.(pid));
+    return lookup;
+  }
+}
+
+/** @throws CONFIG_INVALID for a lookup that the dialect does not have */
+export function factoryOf(dialect: Dialect, members: MemberList, name: LookupName): IdentityLookupFactory {
+  const factory = dialect.lookups[name];
+  if (factory !== undefined) return factory;
+  if (isClusterDialect(dialect) && name === dialect.ownership.lookup) return ownerLookup(dialect, members);
+  const known = lookupsOf(dialect).join(' or ');
+  throw new ProtogateError('CONFIG_INVALID', `the dialect ${dialect.name} has no identity lookup ${name}: use ${known}`);
+}
+
+/**
+ * Asks members which lookup they use.
+ * @throws UNREACHABLE if no member replies, because all are busy or cannot reach this one
+ */
+export async function lookupOf(
+  members: readonly Member[],
+  dialect: Dialect,
+  system: ActorSystem,
+  signal?: AbortSignal,
+): Promise<LookupName> {
+  const asked = members.slice(0, MAX_MEMBERS);
+  const haveActor = async (id: string) => {
+    const replies = await Promise.all(asked.map((member) => hasActor(new PID(addressOf(member), id), system, signal)));
+    if (replies.every((reply) => reply === undefined)) throw noReply(asked, system);
+    return replies.includes(true);
+  };
+  // One reply is enough. A member that is leaving has already stopped this actor.
+  for (const [name, { markerActorId }] of Object.entries(dialect.lookups))
+    if (markerActorId !== undefined && (await haveActor(markerActorId))) return name as LookupName;
+  const hasOther = Object.keys(dialect.lookups).length > 0;
+  if (isClusterDialect(dialect) && hasOther && !(await haveActor(dialect.names.placement)))
+    throw new ProtogateError(
+      'UNREACHABLE',
+      `${asked.map(addressOf).join(', ')}: these members are leaving, and do not show their identity lookup`,
+    );
+  return dialect.ownership.lookup;
+}
+
+export function noReply(members: readonly Member[], { address }: ActorSystem): ProtogateError {
+  const text = `no reply from ${members.map(addressOf).join(', ')}: can the members reach this process at ${address}? (memberships[].advertise, library: remote.advertise)`;
+  return new ProtogateError('UNREACHABLE', text);
+}

@@ -1,0 +1,31 @@
+import { ProtogateError } from '../../common/errors.ts';
+import type { StateKey } from '../cluster/index.ts';
+import { nameOf } from './state-key.ts';
+
+export type { Persistence, VersionedState } from '../cluster/index.ts';
+
+/** The expected version for the first `save` of a key. */
+export const NEW = 'new';
+
+export function conflict(key: StateKey, expected: string, cause?: unknown): ProtogateError {
+  const problem = expected === NEW ? 'already exists' : `no longer has version ${expected}`;
+  const text = `the stored state of ${nameOf(key)} ${problem}: another activation or process changed it`;
+  return new ProtogateError('STATE_CONFLICT', `${text}; load it before the next change`, {
+    cause,
+    textForCaller: `${text}; call again`,
+  });
+}
+
+/** @throws ProtogateError TOO_LARGE */
+export function checkSize(key: StateKey, state: Uint8Array, limitBytes: number): void {
+  if (state.length <= limitBytes) return;
+  throw new ProtogateError('TOO_LARGE', `the state of ${nameOf(key)} has ${state.length} bytes, the limit of its store is ${limitBytes}`);
+}
+
+/** The error for a failed request. `final`: the server rejected the request and would reject it again. */
+export function unreachable(store: string, what: string, key: StateKey | undefined, cause: Error, final: boolean): ProtogateError {
+  const state = key === undefined ? '' : ` the state of ${nameOf(key)}`;
+  // The message is empty when the connection to a host with several addresses is refused.
+  const reason = cause.message || (cause as { code?: string }).code || cause.name;
+  return new ProtogateError('UNREACHABLE', `${store} did not ${what}${state}: ${reason}`, { cause, retryable: !final });
+}

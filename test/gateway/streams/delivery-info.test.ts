@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { JsMsg } from 'nats';
+import { deliveryInfoReader } from '../../../src/gateway/streams/delivery-info.ts';
+
+it('delivery numbers are parsed from every reply subject format of the server', () => {
+  const infoOf = deliveryInfoReader('ORDERS', 'protogate');
+  const numbers = '3.9007199254740991.42.1797521605537000000.7';
+  for (const reply of [
+    `$JS.ACK.ORDERS.protogate.${numbers}`,
+    `$JS.ACK.hub.account.ORDERS.protogate.${numbers}`,
+    `$JS.ACK._.account.ORDERS.protogate.${numbers}.random`,
+  ]) {
+    const place = { deliveryCount: 3, streamSequence: Number.MAX_SAFE_INTEGER, deliverySequence: 42 };
+    assert.deepEqual(infoOf({ reply } as unknown as JsMsg), place, reply);
+  }
+});
+
+it('reply subjects of other formats are parsed by the library, and a truncated subject is parsed up to its end', () => {
+  const infoOf = deliveryInfoReader('ORDERS', 'protogate');
+  const info = { deliveryCount: 1, streamSequence: 2, deliverySequence: 3 };
+  assert.equal(infoOf({ reply: 'renamed.by.an.import', info } as unknown as JsMsg), info);
+  assert.deepEqual(infoOf({ reply: '$JS.ACK.ORDERS.protogate.1.2' } as unknown as JsMsg), { ...info, deliverySequence: 0 });
+});

@@ -1,0 +1,123 @@
+// A frozen gateway is not dead. The kernel keeps its connections open and fills their buffers. When the process continues, it still trusts
+// its old state until it checks the time.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'nats';
+import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { ledgerCodec, openStore } from '../../soak/ledger.ts';
+
+const PATIENT = { timeoutMs: 60_000, everyMs: 100 };
+/** Must be odd: if both gateways pulled, the server would alternate between them, and each gateway would get messages of every key. */
+const KEYS = 21;
+const PUBLISH_EVERY_MS = 25;
+const BURST = 400;
+
+it('an ordered stream loses no message and keeps its order if the gateway with the lease freezes and continues', async (context) => {
+  const cleanups: (() => unknown)[] = [];
+  context.after(async () => {
+    for (const clean of cleanups.reverse()) await clean();
+  });
+  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
+  cleanups.push(() => Promise.all([consul.stop(), server.stop()]));
+  process.env['LEDGER_NATS'] = server.url;
+  // Some messages must be in flight when the gateway freezes.
+  process.env['LEDGER_PAUSE_MS'] = '20';
+  const { store, connection } = await openStore(server.url);
+  const client = await connect({ servers: server.url });
+  cleanups.push(async () => {
+    store.close();
+    await Promise.all([connection.close(), client.close()]);
+  });
+  const manager = await client.jetstreamManager();
+  await manager.streams.add({ name: 'LEDGER', subjects: ['ledger.*'] });
+
+  const membership = {
+    ...{ name: 'm', dialect: 'go', cluster: 'ledgers', listen: '127.0.0.1:0', memberTtl: '5s' },
+    wire: { types: ['hello.HelloRequest', 'hello.HelloResponse'] },
+    provider: { consul: { url: consul.url } },
+  };
+  const route = { kind: 'Ledger', identity: '$1', type: 'hello.HelloRequest', contentType: 'application/json', timeout: '5s' };
+  const config = {
+    memberships: [membership],
+    nats: { url: server.url },
+    http: { listen: '127.0.0.1:0' },
+    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+    // All messages are valid, so all errors are temporary.
+    streams: [
+      { stream: 'LEDGER', durable: 'ledgers', filter: 'ledger.*', ordered: 'key', route, maxDeliver: 1000, backoff: ['100ms', '500ms'] },
+    ],
+  };
+  const start = async (of: object) => {
+    const gateway = await GatewayProcess.start(of);
+    cleanups.push(() => gateway.process.kill());
+    return gateway;
+  };
+  const [host, holder] = await Promise.all([
+    start({ memberships: [membership], host: moduleInCheckout('test/soak/ledger-module.ts') }),
+    start(config),
+  ]);
+  const acked = async ({ addresses }: GatewayProcess) => {
+    const metrics = await (await fetch(`http://${addresses.http}/metrics`)).text();
+    return Number(/^protogate_stream_acked_total\{[^}]*\} (\d+)$/m.exec(metrics)?.[1]);
+  };
+
+  let published = 0;
+  const publish = async () => {
+    const n = published++;
+    await client.jetstream({ timeout: 30_000 }).publish(`ledger.${n % KEYS}`, JSON.stringify({ name: String(Math.floor(n / KEYS) + 1) }));
+  };
+  const burst = (count: number) => Promise.all(Array.from({ length: count }, publish));
+  const over = new AbortController();
+  cleanups.push(() => over.abort());
+  const publishing = (async () => {
+    for (; !over.signal.aborted; await sleep(PUBLISH_EVERY_MS)) await publish();
+  })();
+
+  await eventually(async () => (await acked(holder)) > 0, PATIENT);
+  const other = await start(config);
+  assert.equal(await acked(other), 0, 'waits for the lease');
+
+  holder.process.signal('SIGSTOP');
+  await eventually(async () => (await acked(other)) > 0, PATIENT);
+  // The last pull of the frozen gateway has ended. When this gateway continues, it pulls again while the messages below are delivered.
+  holder.process.signal('SIGCONT');
+  for (let i = 0; i < 10; i++) {
+    await burst(BURST / 10);
+    await sleep(10);
+  }
+  // When the gateway replies again, it has noticed that its lease expired.
+  const before = await eventually(() => acked(holder), PATIENT);
+  const taken = published;
+  await eventually(async () => assert.ok((await acked(other)) > taken - before, 'the other gateway consumes'), PATIENT);
+  assert.equal(await acked(holder), before, 'the first gateway has stopped');
+
+  assert.equal((await other.stop()).code, 0);
+  await eventually(async () => assert.ok((await acked(holder)) > before, 'the first gateway consumes again'), PATIENT);
+  over.abort();
+  await publishing;
+  const left = async () => {
+    const { num_pending, num_ack_pending } = await manager.consumers.info('LEDGER', 'ledgers');
+    return num_pending + num_ack_pending;
+  };
+  await eventually(async () => assert.equal(await left(), 0), PATIENT);
+
+  const ledgers = await Promise.all(
+    Array.from({ length: KEYS }, async (_, key) =>
+      ledgerCodec.decode((await store.load({ kind: 'Ledger', identity: String(key) }))!.state),
+    ),
+  );
+  const sum = (field: 'repeated' | 'early') => ledgers.reduce((all, ledger) => all + ledger[field], 0);
+  context.diagnostic(`${published} messages; ${sum('repeated')} repeated, ${sum('early')} out of order`);
+  assert.equal(sum('early'), 0, 'each key in order');
+  assert.deepEqual(
+    ledgers.map(({ last }) => last),
+    ledgers.map((_, key) => Math.ceil((published - key) / KEYS)),
+    'none lost',
+  );
+  assert.ok(holder.process.running, 'the first gateway still runs');
+  await Promise.all([holder, host].map((running) => running.stop()));
+});

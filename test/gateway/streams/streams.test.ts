@@ -1,0 +1,228 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, headers, type NatsConnection } from 'nats';
+import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import type { DeadLetter, DeadLetterSummary } from '../../../src/gateway/api/dead-letters.ts';
+import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.ts';
+import {
+  Cluster,
+  type Context,
+  EncodedMessage,
+  consul as inConsul,
+  loadConfig,
+  type RunningGateway,
+  startGateway,
+} from '../../../src/index.ts';
+import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { run } from '../../cli/run.ts';
+import { recordingLogger } from '../nats-api/echo-client.ts';
+
+const PATIENT = { timeoutMs: 60_000 };
+
+describe('a gateway with a stream and its dead letters', () => {
+  let folder: string;
+  let consul: ConsulServer;
+  let server: NatsServer;
+  let client: NatsConnection;
+  let gateway: RunningGateway;
+  const logger = recordingLogger();
+
+  before(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'protogate-streams-'));
+    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
+    client = await connect({ servers: server.url });
+    await (await client.jetstreamManager()).streams.add({ name: 'MOODS', subjects: ['moods.*', 'asked.>'] });
+    await (await client.jetstreamManager()).streams.add({ name: 'TWICE', subjects: ['twice.*'] });
+    const file = join(folder, 'gateway.json');
+    const config = {
+      memberships: [{ name: 'dotnet', dialect: 'csharp', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
+      nats: { url: server.url },
+      http: { listen: '127.0.0.1:0' },
+      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+      host: moduleInCheckout('test/gateway/routes/legacy-module.ts'),
+      routes: [
+        { subject: 'asked.*', kind: 'hello.Moody', identity: '$1', type: 'hello.HelloRequest' },
+        { subject: 'other.*', kind: 'hello.Moody', identity: '$1', type: 'hello.HelloRequest' },
+      ],
+      streams: [
+        {
+          ...{ stream: 'MOODS', durable: 'protogate', filter: 'moods.*', ordered: 'key', maxDeliver: 2, backoff: ['50ms'] },
+          // Long enough for an actor on a busy machine.
+          route: { kind: 'hello.Moody', identity: '$1', type: 'hello.HelloRequest', timeout: '2s' },
+          deadLetter: { stream: 'MOODS_DLQ' },
+        },
+        {
+          ...{ stream: 'TWICE', durable: 'protogate', maxDeliver: 1 },
+          route: { kind: 'Twice', identity: '$1', type: 'hello.HelloRequest' },
+        },
+      ],
+      limits: { requestTimeout: '2s' },
+      access: [
+        { door: 'nats', subject: '>' },
+        { door: 'http', token: 'operator' },
+        { door: 'http', token: 'caller', kinds: ['hello.Moody'] },
+      ],
+    };
+    await writeFile(file, JSON.stringify(config));
+    const loaded = await loadConfig({ file, env: {} });
+    gateway = await startGateway(loaded.config, { logger, signal: AbortSignal.timeout(60_000), originOf: loaded.originOf });
+  });
+  after(async () => {
+    await gateway.drain();
+    await gateway.close();
+    await client.close();
+    await Promise.all([consul.stop(), server.stop()]);
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  const dlq = (args: readonly string[], token = 'operator') =>
+    run(['dlq', ...args], { env: { PROTOGATE_URL: `http://${gateway.addresses.http}`, PROTOGATE_TOKEN: token } });
+  const letters = async () => JSON.parse((await dlq(['ls', 'MOODS_DLQ', '--json'])).stdout) as DeadLetterSummary[];
+  const metric = async (name: string) =>
+    new RegExp(`^protogate_stream_${name}\\{[^}]*\\} (\\d+)$`, 'm').exec(
+      await (await fetch(`http://${gateway.addresses.http}/metrics`)).text(),
+    )?.[1];
+
+  it('warns about a route for subjects that the stream also stores', () => {
+    const warnings = logger.lines.filter(({ message }) => message.includes('get the reply of the stream'));
+    assert.deepEqual(
+      warnings.map(({ level, fields }) => [level, fields['stream'], fields['subject']]),
+      [['warn', 'MOODS', 'asked.*']],
+    );
+  });
+
+  it('shows routes and streams in the state of the gateway, to clients with a token', async () => {
+    const read = (token: string) =>
+      fetch(`http://${gateway.addresses.http}/v1/state`, { headers: { authorization: `Bearer ${token}` } }) as Promise<Response>;
+    assert.equal((await read('wrong')).status, 403);
+    await client.publish('other.anna', 'hush: no JSON');
+    const state = async () => (await (await read('operator')).json()) as GatewayState;
+    await eventually(async () => (await state()).routes[1]?.lastError !== undefined);
+    const { routes, streams, deadLetters, config } = await state();
+    assert.deepEqual(
+      routes.map(({ source, target, codes }) => [source, target, codes]),
+      [
+        ['asked.*', 'hello.Moody', {}],
+        ['other.*', 'hello.Moody', { BAD_REQUEST: 1 }],
+      ],
+    );
+    assert.equal(routes[1]?.lastError?.code, 'BAD_REQUEST');
+    assert.equal(routes[1].lastError.message, 'the body is not valid JSON');
+    assert.doesNotMatch(JSON.stringify(logger.lines), /hush/);
+    const counts = { pending: 0, unacknowledged: 0, redelivered: 0, acked: 0, deadLettered: 0 };
+    assert.deepEqual(streams, [
+      { stream: 'MOODS', durable: 'protogate', ...counts, deadLetterStream: 'MOODS_DLQ' },
+      { stream: 'TWICE', durable: 'protogate', ...counts },
+    ]);
+    assert.equal(deadLetters, 0);
+    assert.deepEqual(
+      config.filter(({ key }) => key.endsWith('.token')).map(({ value, source }) => [value, basename(source)]),
+      [
+        ['***', 'gateway.json:1'],
+        ['***', 'gateway.json:1'],
+      ],
+    );
+  });
+
+  it('stores invalid messages and messages that failed too often as dead letters', async () => {
+    const given = headers();
+    given.set('X-Tenant', 'north');
+    given.set('Nats-Expected-Stream', 'MOODS');
+    await client.jetstream().publish('moods.roger', '{"name":"x"}', { msgID: 'mood-1', headers: given });
+    await client.jetstream().publish('moods.anna', 'no JSON');
+    await eventually(async () => (await letters()).length === 2, PATIENT);
+    const [unread, tried] = (await letters()).sort((a, b) => a.code.localeCompare(b.code)) as [DeadLetterSummary, DeadLetterSummary];
+    assert.deepEqual([unread.code, unread.attempts, unread.subject, unread.id], ['BAD_REQUEST', 1, 'moods.anna', 'MOODS:2']);
+    assert.deepEqual([tried.code, tried.attempts, tried.subject, tried.id], ['TIMEOUT', 2, 'moods.roger', 'mood-1']);
+    const shown = JSON.parse((await dlq(['show', 'MOODS_DLQ', String(tried.sequence), '--json'])).stdout) as DeadLetter;
+    assert.deepEqual([shown.stream, shown.streamSequence, shown.headers['X-Tenant']], ['MOODS', 1, ['north']]);
+    assert.equal(Buffer.from(shown.body ?? '', 'base64').toString(), '{"name":"x"}');
+    assert.match((await dlq(['show', 'MOODS_DLQ', String(unread.sequence)])).stdout, /^code: BAD_REQUEST$[\s\S]*\n\nno JSON\n$/m);
+    assert.match((await dlq(['ls'])).stdout, /MOODS_DLQ +MOODS +2 /);
+    assert.equal(await metric('dead_lettered_total'), '2');
+  });
+
+  it('keeps messages while no actor of the kind replies, even for longer than maxDeliver attempts take', async () => {
+    const names = Array.from({ length: 20 }, (_, i) => `moods.silent${i}`);
+    await Promise.all(names.map((name) => client.jetstream().publish(name, '{}')));
+    const waits = ({ message }: { message: string }) => /^messages wait: .*no actor of hello\.Moody replies/.test(message);
+    await eventually(() => logger.lines.some(waits), PATIENT);
+    // Wake the actors between two attempts of the first nine messages, which have only one attempt left: 5 to 6 s after the log line.
+    await sleep(5500);
+    await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: typed() });
+    await eventually(async () => assert.equal(await metric('acked_total'), '20'), PATIENT);
+    assert.equal(await metric('dead_lettered_total'), '2');
+  });
+
+  it('replays a dead letter with its original id within the duplicate window', async () => {
+    const before = await metric('acked_total');
+    const [tried] = (await letters()).filter(({ code }) => code === 'TIMEOUT') as [DeadLetterSummary];
+    assert.deepEqual(await dlq(['replay', 'MOODS_DLQ', String(tried.sequence)]), { code: 0, stdout: 'replayed 1\n', stderr: '' });
+    await eventually(async () => Number(await metric('acked_total')) === Number(before) + 1, PATIENT);
+    const replayed = await (await client.jetstreamManager()).streams.getMessage('MOODS', { last_by_subj: 'moods.roger' });
+    assert.equal(replayed.header.get('Grain-Message-Id'), 'mood-1');
+    assert.equal(replayed.header.get('X-Tenant'), 'north');
+    assert.equal((await letters()).length, 1);
+  });
+
+  it('stores a replayed message again if it fails, and replays or purges all messages with --all', async () => {
+    assert.equal((await dlq(['replay', 'MOODS_DLQ', '--all'])).stdout, 'replayed 1\n');
+    const [again] = (await eventually(async () => ((await letters()).length === 1 ? await letters() : false), PATIENT)) as [
+      DeadLetterSummary,
+    ];
+    assert.deepEqual([again.code, again.id], ['BAD_REQUEST', 'MOODS:2']);
+    assert.equal((await dlq(['purge', 'MOODS_DLQ', '--all'])).stdout, 'purged 1\n');
+    assert.deepEqual(await letters(), []);
+  });
+
+  it('keeps messages while a second kind with the same short name exists', async (t) => {
+    const received: string[] = [];
+    const join = async (kind: string) => {
+      const receive = (ctx: Context) => {
+        if (!(ctx.message instanceof EncodedMessage)) return;
+        received.push(kind);
+        ctx.respond(ctx.message);
+      };
+      const kinds = [{ names: kind, create: () => ({ receive }) }];
+      const member = new Cluster({ dialect: 'csharp', cluster: 'c', provider: inConsul({ url: consul.url }), kinds });
+      t.after(() => member.leave());
+      await member.join();
+      await eventually(() => gateway.clusters.kinds().some((info) => info.kind === kind), PATIENT);
+      return member;
+    };
+    await join('a.Twice');
+    const other = await join('b.Twice');
+    await client.jetstream().publish('twice.x', '{}');
+    await eventually(() => logger.lines.some(({ message }) => message.startsWith('messages wait: Twice can mean ')), PATIENT);
+    await other.leave();
+    await eventually(() => received.length > 0, PATIENT);
+    assert.deepEqual(received, ['a.Twice']);
+  });
+
+  it('reports unknown dead letters and denied calls', async () => {
+    const cases: [string[], string | undefined, number, RegExp][] = [
+      [['show', 'MOODS_DLQ', '999'], undefined, 1, /there is no dead letter 999 in MOODS_DLQ/],
+      [['ls', 'MOODS'], undefined, 1, /MOODS is not a dead-letter stream of this gateway: there are MOODS_DLQ/],
+      [['replay', 'MOODS_DLQ'], undefined, 2, /sequence numbers of the messages, or --all/],
+      [['purge', 'MOODS_DLQ', 'x'], undefined, 2, /whole number/],
+      [['ls'], 'caller', 1, /DENIED/],
+      [['purge', 'MOODS_DLQ', '--all'], 'nobody', 1, /DENIED/],
+    ];
+    for (const [args, token, code, text] of cases) {
+      const ran = await dlq(args, token);
+      assert.equal(ran.code, code, args.join(' '));
+      assert.match(ran.stderr, text);
+    }
+  });
+});
+
+function typed() {
+  const made = headers();
+  made.set('Grain-Type', 'hello.HelloRequest');
+  return made;
+}

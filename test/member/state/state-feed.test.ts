@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect } from 'nats';
+import { silentLogger } from '../../../src/common/logger.ts';
+import { NatsConnection } from '../../../src/gateway/nats/index.ts';
+import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
+import { NatsServer } from '../../../src/kit/testkit/index.ts';
+import { parseKey, type StateKey } from '../../../src/member/state/index.ts';
+import { openSystem } from '../actor/support.ts';
+import { activate, ask, numberCodec, ROGER } from './counter.ts';
+
+test('a NATS client that watches the bucket gets each version of the state with its key', { timeout: 120_000 }, async (t) => {
+  const server = await NatsServer.start({ jetStream: true });
+  t.after(() => server.stop());
+  const connection = new NatsConnection({ url: server.url, name: 'state', logger: silentLogger });
+  t.after(() => connection.close());
+  const store = await NatsStore.open({ connection, bucket: 'state' });
+  const { system } = openSystem(t);
+  const watcher = await connect({ servers: server.url });
+  t.after(() => watcher.close());
+  const bucket = await watcher.jetstream().views.kv('state', { bindOnly: true });
+  const feed = (await bucket.watch())[Symbol.asyncIterator]();
+  const next = async () => {
+    const { value: entry } = await feed.next();
+    return { whose: parseKey(entry.key, '.') as StateKey, revision: entry.revision, operation: entry.operation, value: entry.value };
+  };
+  const julia = { ...ROGER, kind: 'shop.Person', identity: 'Julia 1' };
+  const people = [activate(system, { store }), activate(system, { store }, julia)] as const;
+
+  let revision = 0;
+  for (const [i, whose] of [ROGER, julia, ROGER, ROGER].entries()) {
+    const count = await ask(system, people[whose === ROGER ? 0 : 1].pid, 'increment');
+    const seen = await next();
+    assert.deepEqual(seen.whose, { kind: whose.kind, identity: whose.identity });
+    assert.deepEqual([seen.operation, numberCodec.decode(seen.value)], ['PUT', count]);
+    assert.ok(seen.revision > revision, `after change ${i}`);
+    revision = seen.revision;
+  }
+  await ask(system, people[0].pid, 'clear');
+  const { whose, operation } = await next();
+  assert.deepEqual([whose.identity, operation], ['Roger', 'DEL']);
+});
