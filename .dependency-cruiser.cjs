@@ -1,33 +1,28 @@
-// Folders of src/, lowest first. A folder may import itself and the folders before it, never one after it.
-const rooms = [
-  'common',
-  'member/wire',
-  'member/hashing',
-  'member/actor',
-  'member/remote',
-  'member/dialects',
-  'member/cluster',
-  'member/providers',
-  'member/state',
-  'gateway/api',
-  'gateway/nats',
-  'gateway/schemas',
-  'gateway/http-api',
-  'gateway',
-  'codegen',
-  'kit/testkit',
-  'kit/conformance',
-  'cli',
-];
-// The files of gateway/ itself are above its rooms.
-const pathOf = (room) => (room === 'gateway' ? 'gateway/(?!(api|nats|schemas|http-api)/)' : `${room}/`);
-const above = (i) => [...rooms.slice(i + 1).map(pathOf), 'index\\.ts$'].join('|');
-const upward = rooms.slice(0, -1).map((room, i) => ({
-  name: `${room}-imports-upwards`,
-  severity: 'error',
-  from: { path: `^src/${pathOf(room)}` },
-  to: { path: `^src/(${above(i)})` },
-}));
+// The folders of src/, lowest first. A file imports only from its own folder and from the folders before it. Imports of types count too.
+// '.' stands for the files that are directly in a folder.
+const layers = {
+  src: ['common', 'member', 'gateway', 'codegen', 'kit', 'cli', '.'],
+  'src/member': ['wire', 'hashing', 'actor', 'remote', 'dialects', 'cluster', 'providers', 'state'],
+  'src/member/cluster': ['members', 'calls', 'liveness', 'gossip', 'placement', 'activations', 'pub-sub', '.', 'grains'],
+  'src/gateway': [
+    ...['gen', 'api', 'telemetry', 'nats', 'config', 'schemas', 'transcode', 'routes', 'checks', 'http-api', 'clusters'],
+    ...['federation', 'programs', 'hosting', 'streams', 'nats-api', 'doctor', 'dashboard', '.'],
+  ],
+  'src/gateway/nats': ['client', '.'],
+  'src/kit': ['testkit', 'conformance'],
+};
+/** Files that can import upwards: the list of exports, and `ClusterInit.cluster`, which has the type `Cluster`. */
+const exceptions = { 'src/member/cluster': '^src/member/cluster/(index|activations/kind)\\.ts$' };
+
+const pathOf = (parent, folders) => `^${parent}/(${folders.map((folder) => (folder === '.' ? '[^/]+$' : `${folder}/`)).join('|')})`;
+const upward = Object.entries(layers).flatMap(([parent, folders]) =>
+  folders.slice(0, -1).map((folder, i) => ({
+    name: `${parent}/${folder} imports upwards`,
+    severity: 'error',
+    from: { path: pathOf(parent, [folder]), ...(parent in exceptions && { pathNot: exceptions[parent] }) },
+    to: { path: pathOf(parent, folders.slice(i + 1)) },
+  })),
+);
 
 module.exports = {
   forbidden: [
@@ -51,12 +46,6 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/', pathNot: '^src/gateway/nats/client/' },
       to: { path: '^node_modules/(nats|@nats-io)/' },
-    },
-    {
-      name: 'nats-client-imports-upwards',
-      severity: 'error',
-      from: { path: '^src/gateway/nats/client/' },
-      to: { path: '^src/gateway/nats/(?!client/)' },
     },
     { name: 'no-tests-in-product', severity: 'error', from: { path: '^src/' }, to: { path: '^(test|bench|demo)/' } },
     { name: 'not-to-dev-dependencies', severity: 'error', from: { path: '^src/' }, to: { dependencyTypes: ['npm-dev'] } },

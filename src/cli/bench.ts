@@ -6,7 +6,7 @@ import type { Writable } from 'node:stream';
 import type { Command } from 'commander';
 import { ProtogateError } from '../common/errors.ts';
 import { writeJson } from '../common/output.ts';
-import { unlessAborted } from '../common/time-limit.ts';
+import { unlessAborted } from '../common/waiting.ts';
 import { type CallOptions, callRequest, withCallOptions } from './actor-call.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit } from './exit.ts';

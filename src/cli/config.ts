@@ -9,9 +9,9 @@ import {
   findExpiredCertificates,
   formatOrigin,
   type GatewayConfig,
-  loadConfig,
   tlsSections,
 } from '../gateway/config/index.ts';
+import { loadConfig } from '../gateway/load-config.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit } from './exit.ts';
 import { type ConfigOptions, configFile, configSources, withConfigOptions } from './options.ts';

@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { toError } from '../common/errors.ts';
 import { printable, shellWord, writeJson } from '../common/output.ts';
 import { isFree } from '../common/port.ts';
-import { within } from '../common/time-limit.ts';
+import { within } from '../common/waiting.ts';
 import { KindDirectory } from '../gateway/clusters/kind-directory.ts';
 import { Schemas } from '../gateway/schemas/schemas.ts';
 import { ClusterTopology } from '../member/cluster/index.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../common/errors.ts';
-import { orAborted } from '../common/time-limit.ts';
+import { orAborted } from '../common/waiting.ts';
 import type { CliContext } from './context.ts';
 import { printError } from './exit.ts';
 import { terminalWidth } from './table.ts';

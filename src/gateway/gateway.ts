@@ -2,7 +2,7 @@ import * as opentelemetry from '@opentelemetry/api';
 import { Registry } from 'prom-client';
 import type { Logger } from '../common/logger.ts';
 import { RecentProblems } from '../common/recent-problems.ts';
-import { unlessAborted, within } from '../common/time-limit.ts';
+import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
 import type { PartStatus, ReadinessReport } from './api/readiness.ts';
 import { Turns } from './api/turns.ts';

@@ -1,18 +1,21 @@
 // The gateway for library users. The first call loads its modules: programs that only use actors do not load NATS, HTTP and the
 // configuration.
-import type { ConfigSources, GatewayConfig, LoadedConfig } from './config/index.ts';
-import type { GatewayDependencies, RunningGateway } from './contract.ts';
 
-export type { ConfigSources, GatewayConfig, LoadedConfig } from './config/index.ts';
+import type { GatewayConfig, LoadedConfig } from './config/index.ts';
+import type { GatewayDependencies, RunningGateway } from './contract.ts';
+import type { ConfigSources } from './load-config.ts';
+
+export type { GatewayConfig, LoadedConfig } from './config/index.ts';
 export type { GatewayAddresses, GatewayDependencies, RunningGateway } from './contract.ts';
 export type { HostModule } from './hosting/host-module.ts';
+export type { ConfigSources } from './load-config.ts';
 
 /**
  * Loads a configuration. Flags override the environment, which overrides the file, which overrides the defaults.
  * @throws ConfigError (CONFIG_INVALID) with all problems, each with its key and source
  */
 export async function loadConfig(sources: ConfigSources): Promise<LoadedConfig> {
-  const config = await import('./config/index.ts');
+  const config = await import('./load-config.ts');
   return config.loadConfig(sources);
 }
 

@@ -8,9 +8,9 @@ import { findCredentialProblems } from './config/credential-files.ts';
 import { type Draft, readDocument, type Tree } from './config/document.ts';
 import { applyEnvironment, applyFlags, unknownKey } from './config/overrides.ts';
 import { formatPath, type Path } from './config/path.ts';
-import { ConfigError, type ConfigProblem, type Origin } from './config/problem.ts';
+import { ConfigError, type ConfigProblem, type LoadedConfig } from './config/problem.ts';
 import { fillRouteDirections } from './config/route-direction.ts';
-import { configSchema, type GatewayConfig } from './config/schema.ts';
+import { configSchema } from './config/schema.ts';
 import { configShape, type Shape, shapeAt } from './config/shape.ts';
 
 export interface ConfigSources {
@@ -19,14 +19,6 @@ export interface ConfigSources {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** `KEY=VALUE` settings from the command line. */
   readonly settings?: readonly string[];
-}
-
-export interface LoadedConfig {
-  readonly config: GatewayConfig;
-  /** The source of the value at a path. */
-  originOf(path: Path): Origin;
-  /** Adds the file and line of each key to a ConfigError. Returns other errors unchanged. */
-  located(error: unknown): unknown;
 }
 
 /**

@@ -3,8 +3,8 @@ import type { RemoteStats } from '../member/remote/index.ts';
 import { partsOf, type ReadinessReport } from './api/readiness.ts';
 import type { Membership } from './clusters/membership.ts';
 import type { Certificates } from './config/certificates.ts';
-import type { IngestionCounts, StreamIngestion } from './nats/index.ts';
 import type { LiveSchemas } from './schemas/live-schemas.ts';
+import type { IngestionCounts, StreamIngestion } from './streams/stream-ingestion.ts';
 import type { Streams } from './streams/streams.ts';
 import { readCounter, readGauge } from './telemetry/metrics.ts';
 

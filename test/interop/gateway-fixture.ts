@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Logger, silentLogger } from '../../src/common/logger.ts';
-import { type GatewayConfig, loadConfig } from '../../src/gateway/config/index.ts';
+import type { GatewayConfig } from '../../src/gateway/config/index.ts';
 import type { RunningGateway } from '../../src/gateway/contract.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
+import { loadConfig } from '../../src/gateway/load-config.ts';
 import { availablePeers, ConsulServer, type MemberKind, NatsServer, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { chooseSome } from '../chosen.ts';
 

@@ -1,6 +1,6 @@
 import { toError } from '../../common/errors.ts';
 import type { AccessConfig } from '../config/schema.ts';
-import { SubjectPattern } from '../routes/index.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { didYouMean } from '../schemas/kind-problem.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 

@@ -4,10 +4,10 @@ import type { ConfigProblem } from '../config/problem.ts';
 import { isMemberIn } from '../config/role.ts';
 import type { GatewayConfig } from '../config/schema.ts';
 import type { HostPort } from '../config/values.ts';
-import { findRouteProblems } from '../routes/index.ts';
 import { findAccessProblems } from './access.ts';
 import { findFederationProblems, unknownMembership, whyOnlyClient } from './federation.ts';
 import { findProgramProblems } from './programs.ts';
+import { findRouteProblems } from './routes.ts';
 import { findStreamProblems } from './streams.ts';
 
 /** Values that are valid on their own but conflict with another part of the configuration. */

@@ -1,12 +1,12 @@
 import { toError } from '../../common/errors.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import { ConfigError, type ConfigProblem, type GatewayConfig } from '../config/index.ts';
-import { findSchemaProblems } from '../routes/index.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
 import { Schemas } from '../schemas/schemas.ts';
 import { findSharedArgument } from '../schemas/shared-argument.ts';
 import { findUnknownMethods } from './access.ts';
 import { findProgramSchemaProblems } from './programs.ts';
+import { findSchemaProblems } from './route-schemas.ts';
 
 /** The parts of the configuration that depend on schemas. */
 export type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation' | 'access' | 'memberships'> &

@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.ts';
 import type { RouteConfig, StreamConfig } from '../config/schema.ts';
-import { findTargetProblems, type RouteContext, SubjectPattern } from '../routes/index.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
+import { findTargetProblems, type RouteContext } from './routes.ts';
 
 /** An error in the configuration of a stream. */
 export interface StreamProblem {

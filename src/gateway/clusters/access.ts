@@ -4,7 +4,7 @@ import { excerpt } from '../../common/excerpt.ts';
 import type { AnyCall, ClusterClient } from '../api/cluster-client.ts';
 import type { AccessConfig } from '../config/index.ts';
 import type { HttpAccess, HttpTarget } from '../http-api/index.ts';
-import { SubjectPattern } from '../routes/index.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { AmbiguousKind } from './kind-names.ts';
 
 /** Undefined: not known at the moment. */

@@ -1,8 +1,10 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { didYouMean } from '../schemas/kind-problem.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import type { CallNames, CallTarget } from '../telemetry/call-table.ts';
 import { KindDirectory } from './kind-directory.ts';
+import type { Membership } from './membership.ts';
 
 /** A hosted kind. */
 export interface HostedKind<T> {
@@ -99,4 +101,15 @@ export function ruleMeans(
   if (service !== undefined && service !== name) return service === kind;
   const sameName = new Set(memberships.flatMap(({ kinds }) => kinds.withShortName(name)));
   return hosted !== undefined && sameName.size === 1 ? true : undefined;
+}
+
+/** The end of an error message about a kind that no member of these memberships hosts. Can be empty. */
+export function unhostedHint(name: string, memberships: readonly Pick<Membership, 'name' | 'kinds' | 'lacksKinds'>[]): string {
+  const unknown = memberships.find(({ lacksKinds }) => lacksKinds);
+  if (unknown !== undefined)
+    return `; the static member list of ${unknown.name} contains no kinds: write { address, kinds } for each member`;
+  return didYouMean(
+    name,
+    memberships.flatMap(({ kinds }) => kinds.kinds),
+  );
 }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { unlessAborted, within } from '../../common/time-limit.ts';
+import { unlessAborted, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import { ClientChanged, ClientsOnly, Cluster, type ClusterKind, ClusterTopology, kindName } from '../../member/cluster/index.ts';
 import { type Dialect, dialects, isClusterDialect, MultipleActivations, TOPIC_KIND } from '../../member/dialects/index.ts';

@@ -1,7 +1,6 @@
-export { type ConfigSources, type LoadedConfig, loadConfig } from '../load-config.ts';
 export { decisiveCertificate, findExpiredCertificates, readTlsFiles, type TlsSection, tlsSections } from './credential-files.ts';
 export { type ConfigEntry, describeConfig } from './print.ts';
-export { ConfigError, type ConfigProblem, formatOrigin, formatProblem, type Origin } from './problem.ts';
+export { ConfigError, type ConfigProblem, formatOrigin, formatProblem, type LoadedConfig, type Origin } from './problem.ts';
 export type {
   AccessConfig,
   FederationConfig,

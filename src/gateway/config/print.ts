@@ -1,8 +1,7 @@
 import { Secret } from '../../common/secret.ts';
 import { formatDuration, formatSize } from '../../common/units.ts';
-import type { LoadedConfig } from '../load-config.ts';
 import { formatPath, type Path } from './path.ts';
-import type { Origin } from './problem.ts';
+import type { LoadedConfig, Origin } from './problem.ts';
 import { configShape, type Shape, shapeAt } from './shape.ts';
 import { formatHostPort, type HostPort } from './values.ts';
 

@@ -1,4 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
+import type { Path } from './path.ts';
+import type { GatewayConfig } from './schema.ts';
 
 /** The source of a value. */
 export type Origin =
@@ -13,6 +15,14 @@ export interface ConfigProblem {
   readonly key: string;
   readonly message: string;
   readonly origin?: Origin;
+}
+
+export interface LoadedConfig {
+  readonly config: GatewayConfig;
+  /** The source of the value at a path. */
+  originOf(path: Path): Origin;
+  /** Adds the file and line of each key to a ConfigError. Returns other errors unchanged. */
+  located(error: unknown): unknown;
 }
 
 /** CONFIG_INVALID. The message has one line per problem. */

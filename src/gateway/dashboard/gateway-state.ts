@@ -1,5 +1,6 @@
 import type { ReadinessReport } from '../api/readiness.ts';
 import type { DoctorReport } from '../doctor/check.ts';
+import type { RouteState } from '../nats-api/nats-api.ts';
 
 /**
  * What the dashboard shows: the body of `GET /v1/state`, and of each event of `GET /v1/live`. Counters are totals, and the page derives rates
@@ -108,16 +109,6 @@ export interface CallTotals {
   readonly codes: Readonly<Record<string, number>>;
   /** Number of ended calls per bucket of `durationBoundsMs`. Not cumulative. */
   readonly durations: readonly number[];
-}
-
-export interface RouteState {
-  /** The subject, or the topic if the route publishes a topic to NATS. */
-  readonly source: string;
-  /** Such as `Order.Place`, or the topic or actor that gets the messages. */
-  readonly target: string;
-  readonly codes: Readonly<Record<string, number>>;
-  readonly durations: readonly number[];
-  readonly lastError?: { readonly at: number; readonly code: string; readonly message: string };
 }
 
 export interface StreamState {

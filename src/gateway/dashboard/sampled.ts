@@ -1,4 +1,4 @@
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 
 /** How long a caller waits for a new value, in ms. */
 const MAX_WAIT_MS = 200;

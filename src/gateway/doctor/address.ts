@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { toError } from '../../common/errors.ts';
 import { isLocalAddress } from '../../common/local-address.ts';
 import { isFree } from '../../common/port.ts';
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import { GrpcTransport } from '../../member/remote/index.ts';
 import { GO_MEMBER_ID, PeerForms } from '../../member/remote/peer-form.ts';
 import type { ReadinessReport } from '../api/readiness.ts';

@@ -1,6 +1,6 @@
 import { connect as connectTls } from 'node:tls';
 import { toError } from '../../common/errors.ts';
-import { withTimeLimit } from '../../common/time-limit.ts';
+import { withTimeLimit } from '../../common/waiting.ts';
 import { PID } from '../../member/actor/index.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
 import { hasActor } from '../../member/cluster/liveness/has-actor.ts';

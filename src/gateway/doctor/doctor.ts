@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { toError } from '../../common/errors.ts';
-import { orAborted, withTimeLimit } from '../../common/time-limit.ts';
 import { VERSION } from '../../common/version.ts';
+import { orAborted, withTimeLimit } from '../../common/waiting.ts';
 import type { Membership } from '../clusters/membership.ts';
 import { addressChecks } from './address.ts';
 import { certificateChecks } from './certificate.ts';

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { silentLogger } from '../../common/logger.ts';
 import { isFree } from '../../common/port.ts';
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import { Membership } from '../clusters/membership.ts';
 import { Certificates } from '../config/certificates.ts';
 import type { GatewayConfig, MembershipConfig } from '../config/index.ts';

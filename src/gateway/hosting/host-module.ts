@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { anotherCopy, OWN_COPY } from '../../common/copies.ts';
 import { toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { orAborted } from '../../common/time-limit.ts';
+import { orAborted } from '../../common/waiting.ts';
 import { type ClusterKind, kindName, type Persistence } from '../../member/cluster/index.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';

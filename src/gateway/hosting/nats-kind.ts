@@ -1,9 +1,10 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Counter } from 'prom-client';
 import { isRetryable, ProtogateError } from '../../common/errors.ts';
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import type { Context } from '../../member/actor/index.ts';
 import { type ClusterKind, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
+import { Admission } from '../api/admission.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import {
   type ErrorReason,
@@ -16,7 +17,6 @@ import {
   type RequestResponseSchema,
 } from '../gen/nats_pb.ts';
 import {
-  Admission,
   createHeaders,
   type Headers,
   headerProblem,
@@ -25,12 +25,12 @@ import {
   type Message,
   type NatsConnection,
   natsErrorCode,
-  PublishWindow,
   type Socket,
   toNatsError,
 } from '../nats/index.ts';
 import { OutgoingSubjects, subjectProblem } from '../nats/outgoing-subjects.ts';
 import type { SubjectPattern } from '../nats/subject-pattern.ts';
+import { PublishWindow } from './publish-window.ts';
 
 export interface NatsKindOptions {
   /** Subjects that actors may publish to (`nats.publish.allow`). */

@@ -1,10 +1,9 @@
 import { keyOf } from '../checks/federation.ts';
-import { kindsNamed } from '../clusters/kind-names.ts';
+import { constantOf } from '../checks/route-schemas.ts';
+import { kindsNamed, unhostedHint } from '../clusters/kind-names.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import { HomeKind } from '../federation/home-kind.ts';
-import { constantOf } from '../routes/index.ts';
-import { unhostedHint } from '../schemas/kind-problem.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 
 /** A kind that the configuration names. */

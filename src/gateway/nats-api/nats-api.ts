@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { unlessAborted } from '../../common/time-limit.ts';
 import { VERSION } from '../../common/version.ts';
+import { unlessAborted } from '../../common/waiting.ts';
+import { Admission } from '../api/admission.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
 import type { AnyCall, ClusterClient } from '../api/cluster-client.ts';
 import { type PartStatus, RECOVERY_MS } from '../api/readiness.ts';
@@ -13,31 +14,19 @@ import type { Membership } from '../clusters/membership.ts';
 import type { Certificates } from '../config/certificates.ts';
 import type { LimitsConfig, NatsConfig, ProgramConfig, RouteConfig, StreamConfig } from '../config/index.ts';
 import { ProgramSubject } from '../config/program-subject.ts';
-import type { RouteState } from '../dashboard/gateway-state.ts';
-import {
-  Admission,
-  actorReader,
-  BucketFiles,
-  endpointName,
-  formatSubject,
-  GroupLeases,
-  grainCalls,
-  KindEndpoints,
-  kindReader,
-  MicroService,
-  type MicroServiceOptions,
-  NatsConnection,
-  QueueGroup,
-  ReplySubjects,
-  RequestBridge,
-  type RequestBridgeOptions,
-} from '../nats/index.ts';
+import { BucketFiles, formatSubject, NatsConnection, ReplySubjects } from '../nats/index.ts';
 import { compileRoute } from '../routes/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { Streams } from '../streams/streams.ts';
 import type { ApiMetrics } from '../telemetry/metrics.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
+import { endpointName, KindEndpoints } from './endpoint-counters.ts';
+import { actorReader, grainCalls, kindReader } from './grain-calls.ts';
+import { GroupLeases } from './group-leases.ts';
 import { commonOptions, natsOptions } from './nats-options.ts';
+import { QueueGroup } from './queue-group.ts';
+import { RequestBridge, type RequestBridgeOptions } from './request-bridge.ts';
+import { MicroService, type MicroServiceOptions } from './service.ts';
 import { TopicFeed } from './topic-feed.ts';
 
 export interface NatsApiOptions {
@@ -57,6 +46,17 @@ export interface NatsApiOptions {
   readonly turns: Turns;
   readonly metrics: ApiMetrics;
   readonly logger: Logger;
+}
+
+/** The calls of one route, for the dashboard. */
+export interface RouteState {
+  /** The subject, or the topic if the route publishes a topic to NATS. */
+  readonly source: string;
+  /** Such as `Order.Place`, or the topic or actor that gets the messages. */
+  readonly target: string;
+  readonly codes: Readonly<Record<string, number>>;
+  readonly durations: readonly number[];
+  readonly lastError?: { readonly at: number; readonly code: string; readonly message: string };
 }
 
 /** The NATS API: calls of virtual actors, routes, streams, topics and service discovery. */

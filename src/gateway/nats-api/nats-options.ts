@@ -1,8 +1,9 @@
 import type { Membership } from '../clusters/membership.ts';
 import type { Certificates } from '../config/certificates.ts';
 import type { GatewayConfig, NatsConfig } from '../config/index.ts';
-import type { NatsConnectionOptions, QueueGroupOptions } from '../nats/index.ts';
+import type { NatsConnectionOptions } from '../nats/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import type { QueueGroupOptions } from './queue-group.ts';
 
 /** The options of `NatsConnection` that depend only on the configuration. */
 export function natsOptions(

@@ -2,7 +2,7 @@ import { API_ERRORS, type ApiError, type ApiErrorCode, apiErrorOf, ProtogateErro
 import { excerpt } from '../../common/excerpt.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { unlessAborted } from '../../common/time-limit.ts';
+import { unlessAborted } from '../../common/waiting.ts';
 import type { Admission } from '../api/admission.ts';
 import type { CallCapacity, Permit } from '../api/call-capacity.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';

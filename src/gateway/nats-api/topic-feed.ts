@@ -5,8 +5,10 @@ import { EncodedMessage } from '../../member/actor/index.ts';
 import type { Cluster, Subscription } from '../../member/cluster/index.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import type { Membership } from '../clusters/membership.ts';
-import { createHeaders, EndpointCounters, type GroupLease, type GroupLeases, type NatsConnection } from '../nats/index.ts';
+import { createHeaders, type NatsConnection } from '../nats/index.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
+import { EndpointCounters } from './endpoint-counters.ts';
+import type { GroupLease, GroupLeases } from './group-leases.ts';
 
 export interface TopicFeedOptions {
   readonly topic: string;

@@ -1,15 +1,3 @@
-export { Admission, type AdmissionOptions } from '../api/admission.ts';
-export { PublishWindow, type PublishWindowOptions } from '../hosting/publish-window.ts';
-export { EndpointCounters, endpointName, KindEndpoints } from '../nats-api/endpoint-counters.ts';
-export { actorReader, grainCalls, kindReader } from '../nats-api/grain-calls.ts';
-export { type GroupLease, type GroupLeaseOptions, GroupLeases } from '../nats-api/group-leases.ts';
-export { QueueGroup, type QueueGroupOptions } from '../nats-api/queue-group.ts';
-export { type CallOf, RequestBridge, type RequestBridgeCounts, type RequestBridgeOptions } from '../nats-api/request-bridge.ts';
-export { type EndpointStats, MicroService, type MicroServiceOptions } from '../nats-api/service.ts';
-export { DeadLetterQueue } from '../streams/dead-letter-queue.ts';
-export type { StreamLease } from '../streams/stream-consumer.ts';
-export { type IngestionCounts, StreamIngestion, type StreamIngestionOptions } from '../streams/stream-ingestion.ts';
-export { originsOf, subjectsOf } from '../streams/stream-subjects.ts';
 export { BucketFiles } from './bucket-files.ts';
 export { NatsConnection, type NatsConnectionOptions } from './client/connection.ts';
 export { checkCredentialsFile, jwtValidity, type NatsCredentials, type NatsTls, readServers } from './client/dial-options.ts';

@@ -1,4 +1,4 @@
-import { SubjectPattern } from '../routes/index.ts';
+import { SubjectPattern } from './subject-pattern.ts';
 
 /** The NATS server closes a connection that sends a line of more than 4096 bytes. The subject is part of that line. */
 export const MAX_SUBJECT_BYTES = 1024;

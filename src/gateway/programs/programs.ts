@@ -4,7 +4,7 @@ import { ByteBudget } from '../../common/byte-budget.ts';
 import { toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { until } from '../../common/time-limit.ts';
+import { until } from '../../common/waiting.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
 import { dialects } from '../../member/dialects/index.ts';
 import { programMarker } from '../clusters/program-marker.ts';

@@ -8,7 +8,7 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { OWN_COPY } from '../../common/copies.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { PACKAGE_FOLDER } from '../../common/package.ts';
-import { withTimeLimit } from '../../common/time-limit.ts';
+import { withTimeLimit } from '../../common/waiting.ts';
 import type { Definitions } from './definitions.ts';
 import type { SchemaBucket } from './schema-files.ts';
 

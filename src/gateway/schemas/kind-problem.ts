@@ -1,6 +1,5 @@
 import { toError } from '../../common/errors.ts';
 import { nearest } from '../../common/nearest.ts';
-import type { Membership } from '../clusters/membership.ts';
 import { shortNameOf } from './schema-source.ts';
 import type { Schemas } from './schemas.ts';
 
@@ -13,17 +12,6 @@ export function findKindProblem(kind: string, schemas: Schemas, remedy = 'add it
   }
   const services = schemas.services.map(({ name }) => name);
   return `no schema defines the kind ${kind}: ${remedy}${didYouMean(kind, services)}`;
-}
-
-/** The end of an error message about a kind that no member of these memberships hosts. Can be empty. */
-export function unhostedHint(name: string, memberships: readonly Pick<Membership, 'name' | 'kinds' | 'lacksKinds'>[]): string {
-  const unknown = memberships.find(({ lacksKinds }) => lacksKinds);
-  if (unknown !== undefined)
-    return `; the static member list of ${unknown.name} contains no kinds: write { address, kinds } for each member`;
-  return didYouMean(
-    name,
-    memberships.flatMap(({ kinds }) => kinds.kinds),
-  );
 }
 
 /** The end of an error message about an unknown kind or method: `; did you mean Order?`. Empty if no known name is similar. */

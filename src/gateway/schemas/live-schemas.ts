@@ -3,7 +3,7 @@ import type { DescService } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { unlessAborted } from '../../common/time-limit.ts';
+import { unlessAborted } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import { findSchemaConflicts, loadSchemas, type SchemaUsers } from '../checks/schemas.ts';
 import type { GatewayConfig } from '../config/index.ts';

@@ -1,7 +1,7 @@
 import { type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { unlessAborted } from '../../common/time-limit.ts';
+import { unlessAborted } from '../../common/waiting.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ClusterClient, ContentType } from '../api/cluster-client.ts';
 import type { PartStatus } from '../api/readiness.ts';

@@ -6,26 +6,23 @@ import type { ClusterClient } from '../api/cluster-client.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { Turns } from '../api/turns.ts';
+import { findSchemaProblems } from '../checks/route-schemas.ts';
 import { filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';
 import { AmbiguousKind } from '../clusters/kind-names.ts';
 import { NotJoined } from '../clusters/membership.ts';
 import { KindUnresponsive } from '../clusters/unresponsive-kinds.ts';
 import type { RouteConfig, StreamConfig } from '../config/index.ts';
-import {
-  DeadLetterQueue,
-  type NatsConnection,
-  originsOf,
-  type ReplySubjects,
-  type StreamInfo,
-  StreamIngestion,
-  subjectsOf,
-} from '../nats/index.ts';
+import type { NatsConnection, ReplySubjects, StreamInfo } from '../nats/index.ts';
 import { NatsStore } from '../nats/nats-store.ts';
-import { compileRoute, findSchemaProblems, SubjectPattern } from '../routes/index.ts';
+import { SubjectPattern } from '../nats/subject-pattern.ts';
+import { compileRoute } from '../routes/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { ApiMetrics } from '../telemetry/metrics.ts';
+import { DeadLetterQueue } from './dead-letter-queue.ts';
+import { StreamIngestion } from './stream-ingestion.ts';
+import { originsOf, subjectsOf } from './stream-subjects.ts';
 
 export interface StreamsOptions {
   readonly streams: readonly StreamConfig[];

@@ -1,4 +1,4 @@
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
 import type { KitMembers } from './kit-members.ts';
 import { PlainNode } from './kit-node.ts';

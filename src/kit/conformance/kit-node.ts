@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import type { IncomingHandlers, IncomingStream } from '../../member/remote/index.ts';
 import { Inbox } from './inbox.ts';
 import type { Json, Schema } from './schema.ts';

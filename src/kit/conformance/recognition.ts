@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { within } from '../../common/time-limit.ts';
+import { within } from '../../common/waiting.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
 import { GrpcTransport } from '../../member/remote/index.ts';
 import { GO_MEMBER_ID } from '../../member/remote/peer-form.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { orAborted, within, withTimeLimit } from '../../common/time-limit.ts';
+import { orAborted, within, withTimeLimit } from '../../common/waiting.ts';
 import { memberAddress } from '../../member/hashing/member.ts';
 import { eventually } from '../testkit/index.ts';
 import { missingPart, otherGeneration } from './applicability.ts';

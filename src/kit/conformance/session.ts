@@ -1,4 +1,4 @@
-import { orAborted } from '../../common/time-limit.ts';
+import { orAborted } from '../../common/waiting.ts';
 import { seededRandom } from '../testkit/index.ts';
 import { otherGeneration } from './applicability.ts';
 import type { ExpectedFailures } from './expected.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { toError } from '../../common/errors.ts';
-import { within } from '../../common/time-limit.ts';
 import { parseDuration } from '../../common/units.ts';
+import { within } from '../../common/waiting.ts';
 import { eventually, type PeerEvent } from '../testkit/index.ts';
 import { sendCompressed } from './gzip-call.ts';
 import { harmOfCall, harmOfFrame } from './harm.ts';

@@ -4,7 +4,7 @@ import { anotherCopy } from '../../common/copies.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import { keepRunning } from '../../common/keep-running.ts';
 import type { Logger } from '../../common/logger.ts';
-import { orAborted } from '../../common/time-limit.ts';
+import { orAborted } from '../../common/waiting.ts';
 import { ActorSystem } from '../actor/actor-system.ts';
 import { systemClock } from '../actor/clock.ts';
 import type { Headers } from '../actor/envelope.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { until } from '../../common/time-limit.ts';
+import { until } from '../../common/waiting.ts';
 import { DISCONNECT_REQUEST, encodeConnectResponse, type Frame, readFrame, type WireForm } from '../wire/index.ts';
 import { ClientEndpoint } from './client-endpoint.ts';
 import type { Clients } from './clients.ts';

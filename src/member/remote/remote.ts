@@ -1,6 +1,6 @@
 import { excerpt } from '../../common/excerpt.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { unlessAborted, withTimeLimit } from '../../common/time-limit.ts';
+import { unlessAborted, withTimeLimit } from '../../common/waiting.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import type { Process } from '../actor/process.ts';
 import type { Props } from '../actor/props.ts';

@@ -1,5 +1,5 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { orAborted } from '../../common/time-limit.ts';
+import { orAborted } from '../../common/waiting.ts';
 import type { PartOwner } from '../cluster/index.ts';
 import { freeze } from './freeze.ts';
 import { jsonCodec } from './json-codec.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { withTimeLimit } from '../../common/time-limit.ts';
+import { withTimeLimit } from '../../common/waiting.ts';
 import { NEW, type Persistence } from './persistence.ts';
 import { nameOf, type StateKey } from './state-key.ts';
 

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { loadSchemas } from '../../../src/gateway/checks/schemas.ts';
-import { ConfigError, loadConfig } from '../../../src/gateway/config/index.ts';
+import { ConfigError } from '../../../src/gateway/config/index.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'protogate-program-config-'));
 after(() => rmSync(folder, { recursive: true }));

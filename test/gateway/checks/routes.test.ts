@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ConfigError, type ConfigProblem, loadConfig } from '../../../src/gateway/config/index.ts';
+import { ConfigError, type ConfigProblem } from '../../../src/gateway/config/index.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { run } from '../../cli/run.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'protogate-routes-'));

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { loadConfig } from '../../../src/gateway/config/index.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { ConsulServer, eventually } from '../../../src/kit/testkit/index.ts';
 import { MemoryLogger } from '../../member/actor/support.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { loadConfig } from '../../../src/gateway/config/index.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 

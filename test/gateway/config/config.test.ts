@@ -10,9 +10,9 @@ import {
   describeConfig,
   findExpiredCertificates,
   formatProblem,
-  loadConfig,
   tlsSections,
 } from '../../../src/gateway/config/index.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { makeCertificate, noOpenssl } from '../../certificate.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'protogate-config-'));

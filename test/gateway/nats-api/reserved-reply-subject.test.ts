@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { MicroService } from '../../../src/gateway/nats/index.ts';
+import { MicroService } from '../../../src/gateway/nats-api/service.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { StreamRig } from '../streams/stream-rig.ts';
 import { EchoClient, grainBridge } from './echo-client.ts';

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type NatsConnection as Client, connect, headers, type Msg } from 'nats';
+import { Admission } from '../../../src/gateway/api/admission.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig, RouteConfig } from '../../../src/gateway/config/index.ts';
-import { Admission, NatsConnection, RequestBridge } from '../../../src/gateway/nats/index.ts';
+import { NatsConnection } from '../../../src/gateway/nats/index.ts';
+import { RequestBridge } from '../../../src/gateway/nats-api/request-bridge.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';

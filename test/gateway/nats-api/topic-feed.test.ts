@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '../../../src/common/logger.ts';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
-import type { GroupLeaseOptions } from '../../../src/gateway/nats/index.ts';
+import type { GroupLeaseOptions } from '../../../src/gateway/nats-api/group-leases.ts';
 import { TopicFeed } from '../../../src/gateway/nats-api/topic-feed.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 

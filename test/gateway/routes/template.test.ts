@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { headers as createHeaders } from 'nats';
-import { SubjectPattern } from '../../../src/gateway/routes/index.ts';
+import { SubjectPattern } from '../../../src/gateway/nats/subject-pattern.ts';
 import { RoutedMessage } from '../../../src/gateway/routes/routed-message.ts';
 import { Template } from '../../../src/gateway/routes/template.ts';
 import { keptBytes } from '../../kept-bytes.ts';

@@ -5,7 +5,7 @@ import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
-import type { DeadLetterQueue } from '../../../src/gateway/nats/index.ts';
+import type { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { run } from '../../cli/run.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { DeadLetterQueue, type NatsConnection } from '../../../src/gateway/nats/index.ts';
+import type { NatsConnection } from '../../../src/gateway/nats/index.ts';
+import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 
 const DLQ = 'ORDERS_DLQ';
 const hdrs = Buffer.from('NATS/1.0\r\nDead-Letter-Stream: ORDERS\r\nDead-Letter-Subject: orders.a\r\n\r\n').toString('base64');

@@ -3,7 +3,7 @@ import { after, afterEach, before, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AckPolicy, nanos } from 'nats';
 import { ProtogateError } from '../../../src/common/errors.ts';
-import { unlessAborted } from '../../../src/common/time-limit.ts';
+import { unlessAborted } from '../../../src/common/waiting.ts';
 import type { StreamLease } from '../../../src/gateway/streams/stream-consumer.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { type RigOptions, StreamClient, StreamRig } from './stream-rig.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import { connect } from 'nats';
-import { DeadLetterQueue, NatsConnection } from '../../../src/gateway/nats/index.ts';
+import { NatsConnection } from '../../../src/gateway/nats/index.ts';
+import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 import { eventually, freePort, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
 

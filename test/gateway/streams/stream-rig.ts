@@ -3,9 +3,11 @@ import { type NatsConnection as Client, connect, headers, type JetStreamClient, 
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type { ClusterClient, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
-import { DeadLetterQueue, NatsConnection, StreamIngestion, type StreamIngestionOptions } from '../../../src/gateway/nats/index.ts';
+import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
+import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
+import { StreamIngestion, type StreamIngestionOptions } from '../../../src/gateway/streams/stream-ingestion.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
 import { Lease } from '../../../src/member/state/index.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';

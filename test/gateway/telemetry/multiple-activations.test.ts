@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { type Logger, silentLogger } from '../../../src/common/logger.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { loadConfig } from '../../../src/gateway/config/index.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { store } from '../persistent-module.ts';
 

@@ -1,4 +1,4 @@
-import { within } from '../../../src/common/time-limit.ts';
+import { within } from '../../../src/common/waiting.ts';
 import { type ActorHost, KotlinActor, type Producer } from './kotlin-actor.ts';
 import { type Data, type Delivery, HELLO_PROTO, KotlinCodec, type Message, type Pid } from './kotlin-codec.ts';
 import { KotlinEndpoint } from './kotlin-endpoint.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { loadConfig } from '../../../src/gateway/config/index.ts';
+import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { startGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { type PID, Props } from '../../../src/member/actor/index.ts';

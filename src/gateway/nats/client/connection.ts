@@ -3,7 +3,7 @@ import type { JetStreamClient, JetStreamManager, Msg, NatsConnection as NatsSock
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { ThrottledLogger } from '../../../common/throttled-logger.ts';
-import { unlessAborted, within } from '../../../common/time-limit.ts';
+import { unlessAborted, within } from '../../../common/waiting.ts';
 import type { PartStatus } from '../../api/readiness.ts';
 import { Dialer, type DialerOptions } from './dialer.ts';
 import { natsErrorCode } from './errors.ts';

@@ -1,6 +1,6 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { isThenable } from '../../../common/thenable.ts';
-import { orAborted } from '../../../common/time-limit.ts';
+import { orAborted } from '../../../common/waiting.ts';
 import {
   type Context,
   EncodedMessage,

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../common/errors.ts';
 import { onceAborted } from '../../../common/once-aborted.ts';
-import { within } from '../../../common/time-limit.ts';
+import { within } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Timer } from '../../actor/clock.ts';
 import { type Headers, headersError, MessageEnvelope, messageOf } from '../../actor/envelope.ts';

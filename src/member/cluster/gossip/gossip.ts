@@ -1,5 +1,5 @@
 import { type DescMessage, type Message, toBinary } from '@bufbuild/protobuf';
-import { until } from '../../../common/time-limit.ts';
+import { until } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import { MessageEnvelope, messageOf, senderOf } from '../../actor/envelope.ts';
 import { PID } from '../../actor/pid.ts';

@@ -1,7 +1,7 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { ThrottledLogger } from '../../../common/throttled-logger.ts';
-import { withTimeLimit } from '../../../common/time-limit.ts';
+import { withTimeLimit } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import { Touch } from '../../actor/messages.ts';
 import { PID } from '../../actor/pid.ts';

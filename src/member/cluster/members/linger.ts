@@ -1,4 +1,4 @@
-import { until } from '../../../common/time-limit.ts';
+import { until } from '../../../common/waiting.ts';
 
 /** Maximum wait, in quiet periods. A peer that keeps sending must not delay a shutdown beyond `limits.drainTimeout`, 10 s. */
 const MAX_PERIODS = 4;

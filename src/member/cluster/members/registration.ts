@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { orAborted } from '../../../common/time-limit.ts';
+import { orAborted } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Member } from './member.ts';
 import type { MemberList } from './member-list.ts';

@@ -1,5 +1,5 @@
 import { firstInCallback } from '../../../common/first-in-callback.ts';
-import { within } from '../../../common/time-limit.ts';
+import { within } from '../../../common/waiting.ts';
 import type { ActorSystem, Timer } from '../../actor/index.ts';
 
 /** How often the time is noted, in ms. */

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { heldBytes } from '../../../common/byte-budget.ts';
 import { excerpt } from '../../../common/excerpt.ts';
 import { ThrottledLogger } from '../../../common/throttled-logger.ts';
-import { within } from '../../../common/time-limit.ts';
+import { within } from '../../../common/waiting.ts';
 import { PID, type Process, type Terminated, TerminatedReason, type Timer, Watch } from '../../actor/index.ts';
 import { ActorPidRequest, ActorPidResponse } from '../../remote/spawn-messages.ts';
 import { ActivationQuestions, activateHere, maxNameBytes } from '../activation.ts';

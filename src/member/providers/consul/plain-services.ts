@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { orAborted } from '../../../common/time-limit.ts';
+import { orAborted } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClusterProvider, ProviderStart } from '../../cluster/members/provider.ts';
 import { Outage } from '../outage.ts';

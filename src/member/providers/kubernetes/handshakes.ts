@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../../common/logger.ts';
-import { withTimeLimit } from '../../../common/time-limit.ts';
+import { withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { Identify, NodeIdentity } from '../../cluster/members/provider.ts';
 import type { PodMember } from './listing.ts';

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { withTimeLimit } from '../../../common/time-limit.ts';
+import { withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, listedIdOf, type Member } from '../../cluster/members/member.ts';
 import type { ProviderContext } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';

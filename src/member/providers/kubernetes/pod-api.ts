@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { excerpt } from '../../../common/excerpt.ts';
-import { withTimeLimit } from '../../../common/time-limit.ts';
+import { withTimeLimit } from '../../../common/waiting.ts';
 import type { KubernetesSettings } from './options.ts';
 import { type Pod, type PodJson, PREFIX, readPod } from './pod.ts';
 import { type PodEnvironment, readPodEnvironment } from './pod-environment.ts';

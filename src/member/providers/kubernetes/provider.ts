@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { orAborted, within, withTimeLimit } from '../../../common/time-limit.ts';
+import { orAborted, within, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { withTimeLimit } from '../../../common/time-limit.ts';
+import { withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, isClientId, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/members/provider.ts';
 import { TOPIC_KIND } from '../../dialects/index.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { orAborted, unlessAborted, withTimeLimit } from '../../src/common/time-limit.ts';
+import { orAborted, unlessAborted, withTimeLimit } from '../../src/common/waiting.ts';
 
 const untilAborted = (signal: AbortSignal) =>
   new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason), { once: true }));

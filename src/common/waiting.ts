@@ -76,3 +76,23 @@ export async function until(isDone: () => boolean, limitMs: number): Promise<voi
   const end = performance.now() + limitMs;
   while (!isDone() && performance.now() < end) await sleep(CHECK_MS);
 }
+
+/** Resolves after `ms`, or as soon as `signal` is aborted. Never rejects. */
+export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  await sleep(ms, undefined, { signal }).catch(() => {});
+}
+
+/** A promise, and the functions that settle it. `Promise.withResolvers` needs Node.js 22. */
+export interface Deferred<T = void> {
+  readonly promise: Promise<T>;
+  readonly resolve: (value: T | PromiseLike<T>) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+export function deferred<T = void>(): Deferred<T> {
+  let settle!: Omit<Deferred<T>, 'promise'>;
+  const promise = new Promise<T>((resolve, reject) => {
+    settle = { resolve, reject };
+  });
+  return { promise, ...settle };
+}
