@@ -6,6 +6,7 @@ import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
 import type { PartStatus, ReadinessReport } from './api/readiness.ts';
 import { Turns } from './api/turns.ts';
+import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
 import { GrainCaller } from './clusters/grain-caller.ts';
 import { describeKind } from './clusters/kind-description.ts';
@@ -96,7 +97,8 @@ class Gateway implements RunningGateway {
         { host: written.host },
         'the gateway hosts no actors, because the module in `host` exports no kinds: add them to `kinds`',
       );
-    const schemas = new LiveSchemas({ config: written, hosted: kinds.flatMap(({ service }) => service ?? []), logger });
+    const services = kinds.flatMap(({ service }) => service ?? []);
+    const schemas = new LiveSchemas({ ...checkedAgainst(written, services), logger });
     this.#schemas = schemas;
     const config = { ...written, federation: [...written.federation, ...offerHostedKinds(written, hosted, schemas, logger)] };
     const { limits, nats } = config;

@@ -2,6 +2,7 @@ import { toError } from '../../common/errors.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import { ConfigError, type ConfigProblem, type GatewayConfig } from '../config/index.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
+import type { LiveSchemasOptions } from '../schemas/live-schemas.ts';
 import { Schemas } from '../schemas/schemas.ts';
 import { findSharedArgument } from '../schemas/shared-argument.ts';
 import { findUnknownMethods } from './access.ts';
@@ -14,7 +15,7 @@ export type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation
 
 /**
  * Loads the schemas of a configuration and compares the routes with them. Blocking.
- * @param hosted see `LiveSchemasOptions`
+ * @param hosted the services of the kinds that this gateway hosts; by default unknown if the configuration has `host`
  * @throws ConfigError (CONFIG_INVALID)
  */
 export function loadSchemas(
@@ -26,6 +27,11 @@ export function loadSchemas(
   const problems = config.nats?.schemaBucket === undefined ? findSchemaConflicts(config, schemas) : [];
   if (problems.length === 0) return schemas;
   throw new ConfigError(problems);
+}
+
+/** The options with which `LiveSchemas` compares all schemas with a configuration. The parameters are those of `loadSchemas`. */
+export function checkedAgainst(...[config, hosted]: Parameters<typeof loadSchemas>): Omit<LiveSchemasOptions, 'logger'> {
+  return { config, load: () => loadSchemas(config, hosted), findConflicts: (schemas) => findSchemaConflicts(config, schemas) };
 }
 
 /**

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { silentLogger } from '../../common/logger.ts';
 import { isFree } from '../../common/port.ts';
 import { within } from '../../common/waiting.ts';
+import { checkedAgainst } from '../checks/schemas.ts';
 import { Membership } from '../clusters/membership.ts';
 import { Certificates } from '../config/certificates.ts';
 import type { GatewayConfig, MembershipConfig } from '../config/index.ts';
@@ -30,7 +31,7 @@ export async function openSubject(
   // Each check listens to it.
   setMaxListeners(0, signal);
   const certificates = new Certificates(config, logger);
-  const schemas = new LiveSchemas({ config, logger });
+  const schemas = new LiveSchemas({ ...checkedAgainst(config), logger });
   const memberships: Membership[] = [];
   const deps = {
     ...{ memberships, schemas, certificates, logger, limits: config.limits, transcoder: new Transcoder(schemas, config) },

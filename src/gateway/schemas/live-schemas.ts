@@ -1,20 +1,20 @@
 import { statSync } from 'node:fs';
-import type { DescService } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
-import { findSchemaConflicts, loadSchemas, type SchemaUsers } from '../checks/schemas.ts';
-import type { GatewayConfig } from '../config/index.ts';
+import type { ConfigProblem, GatewayConfig } from '../config/index.ts';
 import { compileBucket } from './compile-bucket.ts';
 import { listFolder, type SchemaBucket } from './schema-files.ts';
 import { Schemas } from './schemas.ts';
 
 export interface LiveSchemasOptions {
-  readonly config: SchemaUsers & Pick<GatewayConfig, 'schemas' | 'nats' | 'host'>;
-  /** The services of the kinds that this gateway hosts. @default unknown if the configuration has `host` */
-  readonly hosted?: readonly DescService[];
+  readonly config: Pick<GatewayConfig, 'schemas' | 'nats'>;
+  /** Returns the first schemas. Blocking. @throws ConfigError (CONFIG_INVALID) */
+  readonly load: () => Schemas;
+  /** Compares changed schemas with the configuration. The conflicts are logged. */
+  readonly findConflicts: (schemas: Schemas) => readonly ConfigProblem[];
   readonly logger: Logger;
   /** How often to check the files for changes. File system events do not work for some mounted folders. @default 2000 */
   readonly pollIntervalMs?: number;
@@ -77,7 +77,7 @@ export class LiveSchemas {
     this.#conflictLogger = new ThrottledLogger(options.logger);
     this.#compiled = this.#fingerprint();
     this.#lastPolled = this.#compiled;
-    this.#current = loadSchemas(options.config, options.hosted);
+    this.#current = options.load();
     this.#logIgnored();
     const bucket = options.config.nats?.schemaBucket;
     if (bucket === undefined) this.#markComplete();
@@ -179,7 +179,7 @@ export class LiveSchemas {
   }
 
   #replace(load: () => Schemas): void {
-    const { config } = this.#options;
+    const { config, findConflicts } = this.#options;
     try {
       const schemas = load().withHosted(this.#current.hosted);
       rejectLostServices(this.#current, schemas);
@@ -192,7 +192,7 @@ export class LiveSchemas {
     const services = this.#current.services.length;
     this.#logger.info(`changed ${this.#counts.taken}`, { services }, 'schemas changed');
     this.#logIgnored();
-    for (const { key, message } of findSchemaConflicts(config, this.#current))
+    for (const { key, message } of findConflicts(this.#current))
       this.#conflictLogger.warn(key, { key }, `${key} does not match the schemas: ${message}`);
     for (const listener of this.#listeners) listener();
     if (config.nats?.schemaBucket === undefined || this.#bucket !== undefined) this.#markComplete();

@@ -12,6 +12,7 @@ import { connect, headers, type KV, type NatsConnection } from 'nats';
 import { Counter } from '../../../demo/gen/hello_pb.ts';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { checkedAgainst } from '../../../src/gateway/checks/schemas.ts';
 import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
 import { compileBucket } from '../../../src/gateway/schemas/compile-bucket.ts';
 import { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
@@ -40,7 +41,7 @@ describe('changed schemas', () => {
     logger = recordingLogger();
     const routes = [{ subject: 'orders.*', kind: 'Orders', identity: '$1', method: 'Place', from: 'subject' as const }];
     live = new LiveSchemas({
-      config: { schemas: [folder], routes, streams: [], federation: [], access: [], memberships: [] },
+      ...checkedAgainst({ schemas: [folder], routes, streams: [], federation: [], access: [], memberships: [] }),
       logger,
       pollIntervalMs: 20,
     });
@@ -113,7 +114,7 @@ describe('changed schemas', () => {
   it('are not loaded while they still change', () => {
     mock.timers.enable({ apis: ['setInterval'] });
     const polling = new LiveSchemas({
-      config: { schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] },
+      ...checkedAgainst({ schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] }),
       logger,
       pollIntervalMs: 20,
     });
@@ -133,7 +134,7 @@ describe('changed schemas', () => {
 
   it('never change the kinds that this gateway hosts', async () => {
     const config = { schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] };
-    const hosting = new LiveSchemas({ config, hosted: [Counter], logger, pollIntervalMs: 20 });
+    const hosting = new LiveSchemas({ ...checkedAgainst(config, [Counter]), logger, pollIntervalMs: 20 });
     try {
       const file = join(folder, 'counter.proto');
       const old = 'syntax = "proto3"; package hello; message Empty {} service Counter { rpc Reset(Empty) returns (Empty); }';
@@ -167,7 +168,7 @@ describe('changed schemas', () => {
     beforeEach(() => {
       const nats = { schemaBucket: 'B' } as NonNullable<GatewayConfig['nats']>;
       live = new LiveSchemas({
-        config: { schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [], nats },
+        ...checkedAgainst({ schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [], nats }),
         logger,
         pollIntervalMs: 20,
       });
@@ -199,7 +200,7 @@ describe('changed schemas', () => {
       const compile = async () => Promise.reject(new Error(`nonsense ${changes}`));
       const nats = { schemaBucket: 'B' } as NonNullable<GatewayConfig['nats']>;
       const config = { schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [], nats };
-      const failing = new LiveSchemas({ config, logger, compile });
+      const failing = new LiveSchemas({ ...checkedAgainst(config), logger, compile });
       let changes = 0;
       for (; changes < 50; changes++) await failing.setBucket(bucket({}));
       failing.close();
@@ -216,7 +217,7 @@ describe('changed schemas', () => {
         if (problem) throw problem;
         return compileBucket(job, signal);
       };
-      const retrying = new LiveSchemas({ config, logger, compile, retryMs: 10 });
+      const retrying = new LiveSchemas({ ...checkedAgainst(config), logger, compile, retryMs: 10 });
       await retrying.setBucket(bucket({ 'a.proto': message('A') }));
       assert.equal(retrying.status().detail, 'no thread');
       await retrying.ready(AbortSignal.timeout(PATIENT.timeoutMs));
@@ -272,7 +273,7 @@ describe('unknown fields', () => {
     const folder = await mkdtemp(join(tmpdir(), 'protogate-unknown-'));
     await writeFile(join(folder, 'order.proto'), WIDE);
     const live = new LiveSchemas({
-      config: { schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] },
+      ...checkedAgainst({ schemas: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] }),
       logger: recordingLogger(),
     });
     const [strict, lenient] = [new Transcoder(live), new Transcoder(live, { unknownFields: 'ignore' })];
