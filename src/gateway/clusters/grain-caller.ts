@@ -4,7 +4,7 @@ import { onceAborted } from '../../common/once-aborted.ts';
 import { within } from '../../common/waiting.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member/actor/index.ts';
 import { addressOf, GrainError, type Member } from '../../member/cluster/index.ts';
-import { type Dialect, type GrainErrorInfo, lookupError } from '../../member/dialects/index.ts';
+import { type Dialect, type GrainErrorInfo, lookupError, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type {
@@ -32,7 +32,7 @@ import type { Transcoder } from '../transcode/transcode.ts';
 import { type HostedKind, kindsNamed, onlyKind, ruleMeans, unhostedHint } from './kind-names.ts';
 import { isEviction, type Membership, NotJoined } from './membership.ts';
 import { homeClusterOf } from './offer-marker.ts';
-import { errorForApis, withoutReason } from './reply-errors.ts';
+import { errorForApis } from './reply-errors.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
 
 /** Method name of a bare message: the actor receives the message itself instead of a method call. */

@@ -1,6 +1,6 @@
 import { isApiErrorCode, isRetryable, ProtogateError } from '../../common/errors.ts';
 import { GrainError } from '../../member/cluster/index.ts';
-import type { GrainErrorInfo } from '../../member/dialects/index.ts';
+import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
@@ -34,15 +34,15 @@ export function errorInReply({ headers, data }: Message, subject: string): Grain
   return new GrainError(reason, source + message, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
 }
 
-/** The error reply of the actor. As in federation, the message of an error code begins with this code, for C# before 1.8. */
+/** The error that the actor of a program replies with. */
 export function errorForMembers(thrown: unknown): GrainErrorInfo {
   const isReported = thrown instanceof ProtogateError && (thrown instanceof GrainError || thrown.code === 'STATE_CONFLICT');
   // Not `textForCaller`, which can quote the reply of the program, and with it the state.
   const error = isReported ? thrown : toApiError(isSetupError(thrown) ? new ProtogateError('UNREACHABLE', thrown.message) : thrown);
-  const { reason, metadata } =
-    error instanceof GrainError ? error : { reason: error.code, metadata: { retryable: String(error.retryable) } };
-  const message = printable(isApiErrorCode(reason) ? `${reason}: ${error.message}` : error.message);
-  return { reason: reason.toWellFormed(), message: message.toWellFormed(), metadata };
+  const message = printable(error.message);
+  if (!(error instanceof GrainError)) return codedErrorInfo(error.code, message, error.retryable);
+  const { reason, metadata } = error;
+  return isApiErrorCode(reason) ? { ...codedErrorInfo(reason, message), metadata } : { reason, message, metadata };
 }
 
 /**
@@ -62,11 +62,6 @@ function isSetupError(thrown: unknown): thrown is ProtogateError {
   return thrown instanceof ProtogateError && thrown.code === 'CONFIG_INVALID';
 }
 
-/** Removes the reason from the beginning of a message, so that each gateway can add it again. */
-export function withoutReason(message: string, reason: string): string {
-  return reason !== '' && message.startsWith(`${reason}: `) ? message.slice(reason.length + 2) : message;
-}
-
 /** A body in any other form is the message. */
 function readBody(data: Uint8Array): ErrorBody {
   if (data.length > MAX_BODY_BYTES) return {};
@@ -79,12 +74,9 @@ function readBody(data: Uint8Array): ErrorBody {
   }
 }
 
-/** Go members close the connection if a text is not valid UTF-8 (remote.md §2.7). */
 function metadataOf({ metadata }: ErrorBody): Record<string, string> {
   const entries = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : [];
-  return Object.fromEntries(
-    entries.flatMap(([key, value]) => (typeof value === 'string' ? [[key.toWellFormed(), value.toWellFormed()]] : [])),
-  );
+  return Object.fromEntries(entries.filter(([, value]) => typeof value === 'string'));
 }
 
 function textOf(value: unknown): string | undefined {

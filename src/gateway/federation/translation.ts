@@ -92,7 +92,7 @@ export class Translation {
     const read = home.grain.readReply(reply.typeName, reply.data);
     if (callers === home) return copyOf(reply);
     if ('error' in read) {
-      if (canReadErrors()) return new EncodedMessage(callers.grain.errorTypeName, callers.grain.encodeError(withRetryable(read.error)));
+      if (canReadErrors()) return callers.grain.errorReply(withRetryable(read.error));
       throw new ProtogateError('GRAIN_FAILED', read.error.message || read.error.reason);
     }
     if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)));
@@ -118,14 +118,10 @@ export class Translation {
     return message;
   }
 
-  /** Returns the reply for an error of the gateway, or undefined if callers cannot read errors (Kotlin). C# has no field for `retryable`. */
-  error({ code, message, retryable }: ProtogateError): EncodedMessage | undefined {
-    if (!this.#options.canReadErrors()) return undefined;
-    const { errorTypeName, encodeError } = this.#options.callers.grain;
-    return new EncodedMessage(
-      errorTypeName,
-      encodeError({ reason: code, message: `${code}: ${message}`, metadata: { retryable: String(retryable) } }),
-    );
+  /** Returns the reply for an error of the gateway, or undefined if callers cannot read errors (Kotlin). */
+  error(error: ProtogateError): EncodedMessage | undefined {
+    const { callers, canReadErrors } = this.#options;
+    return canReadErrors() ? callers.grain.errorReply(error) : undefined;
   }
 
   isError({ typeName }: EncodedMessage): boolean {

@@ -1,9 +1,9 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Counter } from 'prom-client';
-import { isRetryable, ProtogateError } from '../../common/errors.ts';
+import { ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import type { Context } from '../../member/actor/index.ts';
-import { type ClusterKind, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
+import { type ClusterKind, codedError, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
 import { Admission } from '../api/admission.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import {
@@ -55,6 +55,8 @@ type Reason = Exclude<keyof typeof ErrorReason, 'UNSPECIFIED'>;
 type Outgoing = Pick<PublishRequest, 'subject' | 'data' | 'headers'>;
 
 const TRACE = 'traceparent';
+/** Accepts only the reasons that nats.proto lists. */
+const failure: (reason: Reason, text: string, cause?: unknown) => GrainError = codedError;
 
 class NatsMethods implements GrainMethods<typeof Nats> {
   readonly #options: NatsKindOptions;
@@ -191,11 +193,6 @@ function checkHeaders(reply: Message): Message {
 
 function listOf(headers: Headers | undefined): Pick<Header, 'name' | 'value'>[] {
   return [...(headers ?? [])].flatMap(([name, values]) => values.map((value) => ({ name, value })));
-}
-
-/** The text begins with the reason, because C# before 1.8 receives only the text. */
-function failure(reason: Reason, text: string, cause?: unknown): GrainError {
-  return new GrainError(reason, `${reason}: ${text}`, { metadata: { retryable: String(isRetryable(reason)) }, cause });
 }
 
 function notFromStream(subject: string, cause?: unknown): GrainError {

@@ -2,7 +2,7 @@ import type { ByName } from '../../common/by-name.ts';
 import { isApiErrorCode, ProtogateError, toError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import type { ThrottledLogger } from '../../common/throttled-logger.ts';
-import { DeadLetterResponse, EncodedMessage, type Headers, type PID } from '../../member/actor/index.ts';
+import { DeadLetterResponse, type EncodedMessage, type Headers, type PID } from '../../member/actor/index.ts';
 import { type ClusterInit, GrainError } from '../../member/cluster/index.ts';
 import { errorForMembers } from '../clusters/reply-errors.ts';
 import type { OutcomeCode } from '../telemetry/call-counts.ts';
@@ -50,10 +50,9 @@ export class Caller {
   fail(thrown: unknown): void {
     if (this.#hasResult) return;
     const { kind, identity, cluster } = this.#actor;
-    const { errorTypeName, encodeError } = cluster.dialect.grain;
     const error = errorForMembers(thrown);
     const code = isApiErrorCode(error.reason) ? error.reason : 'GRAIN_FAILED';
-    this.#end(new EncodedMessage(errorTypeName, encodeError(error)), code, error.message);
+    this.#end(cluster.dialect.grain.errorReply(error), code, error.message);
     // Errors of the program itself concern only its caller.
     if (this.expectsReply && thrown instanceof GrainError) return;
     const fields = { code, kind, identity: excerpt(identity), ...(!(thrown instanceof ProtogateError) && { err: toError(thrown) }) };

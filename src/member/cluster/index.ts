@@ -1,7 +1,7 @@
-export { type ActorPart, addPart, type PartOwner, partsOf, toGrainError } from './activations/actor-parts.ts';
+export { type ActorPart, addPart, type PartOwner, partsOf } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
-export { GrainError } from './calls/grain-error.ts';
+export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';
 export { ProtobufCodec } from './calls/protobuf-codec.ts';

@@ -1,4 +1,5 @@
 import type { DescMessage, Message } from '@bufbuild/protobuf';
+import type { ProtogateError } from '../../common/errors.ts';
 import type { EncodedMessage } from '../actor/envelope.ts';
 import type { PID } from '../actor/pid.ts';
 import type { ActivatorId } from '../remote/activators.ts';
@@ -140,8 +141,11 @@ export interface GrainDialect {
    */
   readCall(message: EncodedMessage, methods: readonly { readonly input: string }[] | undefined): GrainRequestInfo | undefined;
   readonly errorTypeName: string;
-  /** Omits values for which this dialect has no field. */
-  encodeError(error: GrainErrorInfo): Uint8Array;
+  /**
+   * The reply for an error. An error with a reason (`GrainError`) is sent unchanged. For any other error, see `codedErrorInfo`. Omits values
+   * for which this dialect has no field.
+   */
+  errorReply(error: GrainErrorInfo | ProtogateError): EncodedMessage;
   /** @param typeName type of the reply message */
   readReply(typeName: string, data: Uint8Array): GrainReplyInfo;
 }

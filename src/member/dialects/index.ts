@@ -14,6 +14,7 @@ export {
   type OwnerSelector,
   type PlacementReply,
 } from './dialect.ts';
+export { codedErrorInfo, withoutReason } from './error-reply.ts';
 export type {
   Activation,
   ActivationFinder,

@@ -427,7 +427,7 @@ it('a method call without a reply subject fails with every error of the actor, b
     service K { rpc Do (google.protobuf.StringValue) returns (google.protobuf.StringValue); }`;
   const schemas = { current: withFolder({ 'k.proto': proto }, (folder) => Schemas.load([folder])) };
   const { grain } = dialects.csharp;
-  const refusal = grain.encodeError({ message: 'out of stock', reason: '', metadata: {} });
+  const refusal = grain.errorReply({ message: 'out of stock', reason: '', metadata: {} }).data;
   const request = async (identity: string) => {
     if (identity === 'refusing') return new EncodedMessage(grain.errorTypeName, refusal);
     if (identity === 'silent') throw new ProtogateError('TIMEOUT', 'no answer');
@@ -467,8 +467,7 @@ it('a method call without a reply subject fails with every error of the actor, b
 it('callers get the reason of an error, and whether they can call again', async () => {
   for (const dialect of [dialects.csharp, dialects.go]) {
     const { grain } = dialect;
-    const request = async (reason: string) =>
-      new EncodedMessage(grain.errorTypeName, grain.encodeError({ reason, message: 'no tea left', metadata: {} }));
+    const request = async (reason: string) => grain.errorReply({ reason, message: 'no tea left', metadata: {} });
     const membership = { name: 'm', canReceive: () => true, kinds: onlyK, dialect, cluster: { joined: true, request } };
     const schemas = { current: Schemas.load([]) };
     const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;

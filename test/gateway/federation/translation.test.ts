@@ -155,15 +155,12 @@ describe('an error', () => {
   const error = { reason: 'OUT_OF_STOCK', message: 'no books', metadata: { isbn: '42' } };
 
   it('of a Go actor has its reason as the code in C#', () => {
-    const reply = translation(csharp, go).reply(new EncodedMessage(go.grain.errorTypeName, go.grain.encodeError(error)), undefined);
+    const reply = translation(csharp, go).reply(go.grain.errorReply(error), undefined);
     assert.deepEqual(csharp.grain.readReply(reply.typeName, reply.data), { error: { ...error, metadata: {} } });
   });
 
   it('of a C# actor without a code has the reason UNKNOWN in Go', () => {
-    const reply = translation(go, csharp).reply(
-      new EncodedMessage(csharp.grain.errorTypeName, csharp.grain.encodeError({ ...error, reason: '' })),
-      undefined,
-    );
+    const reply = translation(go, csharp).reply(csharp.grain.errorReply({ ...error, reason: '' }), undefined);
     assert.deepEqual(go.grain.readReply(reply.typeName, reply.data), { error: { reason: 'UNKNOWN', message: 'no books', metadata: {} } });
   });
 

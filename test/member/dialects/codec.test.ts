@@ -77,7 +77,7 @@ test('a name that is too long refuses a message of the framework, but not a whol
 test('the error text of an actor may be long', () => {
   const err = 'at A.B()\n'.repeat(1000);
   for (const dialect of [csharp, go]) {
-    const encoded = dialect.grain.encodeError({ reason: 'R', message: err, metadata: {} });
+    const encoded = dialect.grain.errorReply({ reason: 'R', message: err, metadata: {} }).data;
     const reply = dialect.grain.readReply(dialect.grain.errorTypeName, encoded);
     assert.ok(JSON.stringify(reply).includes('at A.B()\\n'.repeat(1000)), dialect.name);
   }

@@ -141,19 +141,19 @@ describe('error replies', () => {
   const everything = { message: 'no such thing', reason: 'NOT_FOUND', metadata: { k: 'v' } };
 
   test('C#: the host sends text and code, but no metadata', () => {
-    const { encodeError, readReply } = csharp.grain;
-    assert.deepEqual(Buffer.from(encodeError(everything)), Buffer.from(error('no such thing', 'NOT_FOUND')));
-    assert.deepEqual(readReply('cluster.GrainErrorResponse', encodeError(everything)), { error: { ...everything, metadata: {} } });
+    const { errorReply, readReply } = csharp.grain;
+    assert.deepEqual(Buffer.from(errorReply(everything).data), Buffer.from(error('no such thing', 'NOT_FOUND')));
+    assert.deepEqual(readReply('cluster.GrainErrorResponse', errorReply(everything).data), { error: { ...everything, metadata: {} } });
     const plain = { message: 'boom', reason: '', metadata: {} };
-    assert.deepEqual(readReply('cluster.GrainErrorResponse', encodeError(plain)), { error: plain });
+    assert.deepEqual(readReply('cluster.GrainErrorResponse', errorReply(plain).data), { error: plain });
   });
 
   test('Go: the host sends all fields, and never a reason without a message', () => {
-    const { encodeError, readReply } = go.grain;
-    assert.deepEqual(readReply('cluster.GrainErrorResponse', encodeError(everything)), { error: everything });
+    const { errorReply, readReply } = go.grain;
+    assert.deepEqual(readReply('cluster.GrainErrorResponse', errorReply(everything).data), { error: everything });
     const plain = { message: 'boom', reason: '', metadata: {} };
-    assert.deepEqual(readReply('cluster.GrainErrorResponse', encodeError(plain)), { error: { ...plain, reason: 'UNKNOWN' } });
+    assert.deepEqual(readReply('cluster.GrainErrorResponse', errorReply(plain).data), { error: { ...plain, reason: 'UNKNOWN' } });
     const bare = { message: '', reason: 'NOT_FOUND', metadata: {} };
-    assert.deepEqual(readReply('cluster.GrainErrorResponse', encodeError(bare)), { error: { ...bare, message: 'NOT_FOUND' } });
+    assert.deepEqual(readReply('cluster.GrainErrorResponse', errorReply(bare).data), { error: { ...bare, message: 'NOT_FOUND' } });
   });
 });

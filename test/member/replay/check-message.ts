@@ -91,7 +91,7 @@ function checksOf(tally: Tally): Record<string, Check> {
       const reply = dialect.grain.readReply('cluster.GrainErrorResponse', data);
       const { err, code = '', reason = code, message = err, metadata = {} } = body;
       assert.deepEqual(reply, { error: { message, reason, metadata } });
-      assert.equal(hex(dialect.grain.encodeError({ message, reason, metadata } as GrainErrorInfo)), hex(data));
+      assert.equal(hex(dialect.grain.errorReply({ message, reason, metadata } as GrainErrorInfo).data), hex(data));
       tally.written++;
     },
     'hello.HelloResponse': (dialect, data) => {

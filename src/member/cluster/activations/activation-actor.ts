@@ -13,8 +13,8 @@ import {
   Stopping,
   Touch,
 } from '../../actor/index.ts';
-import { GrainError } from '../calls/grain-error.ts';
-import { ActorWithParts, createWithParts, replyError, toGrainError } from './actor-parts.ts';
+import { GrainError, toGrainError } from '../calls/grain-error.ts';
+import { ActorWithParts, createWithParts, replyError } from './actor-parts.ts';
 import type { ClusterInit, ClusterKind, VirtualActor } from './kind.ts';
 import { type Passivation, type PassivationEntry, UNLISTED } from './passivation.ts';
 

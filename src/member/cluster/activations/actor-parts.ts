@@ -1,7 +1,7 @@
-import { ProtogateError, toError } from '../../../common/errors.ts';
+import { ProtogateError } from '../../../common/errors.ts';
 import { isThenable } from '../../../common/thenable.ts';
-import { type Context, EncodedMessage, Restarting, Started, Stopping } from '../../actor/index.ts';
-import { GrainError } from '../calls/grain-error.ts';
+import { type Context, Restarting, Started, Stopping } from '../../actor/index.ts';
+import { GrainError, toGrainError } from '../calls/grain-error.ts';
 import type { ClusterInit, ClusterKind, VirtualActor } from './kind.ts';
 
 /** Something that belongs to one activation of a virtual actor, for example its stored state or its timers. */
@@ -129,13 +129,5 @@ export function replyError(ctx: Context, { kind, identity, cluster }: ClusterIni
     ctx.system.failureLogger.warn(`tell ${kind}`, { kind, identity, err: error }, 'a message without a sender could not be handled');
     return;
   }
-  const { grain } = cluster.dialect;
-  ctx.respond(new EncodedMessage(grain.errorTypeName, grain.encodeError(error)));
-}
-
-/** The error for callers. */
-export function toGrainError(thrown: unknown): GrainError {
-  if (thrown instanceof GrainError) return thrown;
-  const cause = thrown instanceof ProtogateError ? thrown : new ProtogateError('UNREACHABLE', toError(thrown).message, { cause: thrown });
-  return new GrainError(cause.code, cause.textForCaller, { metadata: { retryable: String(cause.retryable) }, cause });
+  ctx.respond(cluster.dialect.grain.errorReply(error));
 }

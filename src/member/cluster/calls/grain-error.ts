@@ -1,4 +1,5 @@
-import { isRetryable, ProtogateError } from '../../../common/errors.ts';
+import { isRetryable, ProtogateError, toError } from '../../../common/errors.ts';
+import { codedErrorInfo } from '../../dialects/index.ts';
 
 /**
  * An error reply of a virtual actor (cluster.md §10.1). If a grain method throws a GrainError, the client of the caller throws the same
@@ -23,4 +24,17 @@ export class GrainError extends ProtogateError {
     this.reason = reason;
     this.metadata = metadata;
   }
+}
+
+/** An error of protogate that an actor throws for its caller. See `codedErrorInfo`. */
+export function codedError(code: string, text: string, cause?: unknown, retryable?: boolean): GrainError {
+  const { message, metadata } = codedErrorInfo(code, text, retryable);
+  return new GrainError(code, message, { metadata, cause });
+}
+
+/** The error for callers. An unknown error, for example of a store, becomes UNREACHABLE. */
+export function toGrainError(thrown: unknown): GrainError {
+  if (thrown instanceof GrainError) return thrown;
+  const cause = thrown instanceof ProtogateError ? thrown : new ProtogateError('UNREACHABLE', toError(thrown).message, { cause: thrown });
+  return codedError(cause.code, cause.textForCaller, cause, cause.retryable);
 }

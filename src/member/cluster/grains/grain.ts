@@ -379,10 +379,9 @@ class GrainActor implements VirtualActor {
 
   #error(thrown: unknown): EncodedMessage {
     const error = toError(thrown);
-    const { reason, metadata } = error instanceof GrainError ? error : { reason: '', metadata: {} };
-    if (!(error instanceof GrainError)) this.#log(error, 'a grain method failed');
-    const { errorTypeName, encodeError } = this.#dialect;
-    return new EncodedMessage(errorTypeName, encodeError({ message: error.message, reason, metadata }));
+    if (error instanceof GrainError) return this.#dialect.errorReply(error);
+    this.#log(error, 'a grain method failed');
+    return this.#dialect.errorReply({ reason: '', message: error.message, metadata: {} });
   }
 
   #log(error: Error, what: string): void {

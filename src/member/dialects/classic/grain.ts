@@ -1,8 +1,8 @@
-import { create, toBinary } from '@bufbuild/protobuf';
 import { EncodedMessage } from '../../actor/envelope.ts';
 import { camelCaseName } from '../camel-case-name.ts';
 import { decode } from '../decode.ts';
 import type { GrainDialect } from '../dialect.ts';
+import { errorReplies } from '../error-reply.ts';
 import { GrainErrorResponseSchema } from './gen/grain_error_pb.ts';
 
 /** Kotlin actors have no methods. They receive the argument of a call, and its type selects the method. */
@@ -19,8 +19,7 @@ export const grain: GrainDialect = {
   },
 
   // Sent only to programs that have this type (`memberships[].wire.types`). Other programs get no reply.
-  errorTypeName: GrainErrorResponseSchema.typeName,
-  encodeError: ({ message, reason }) => toBinary(GrainErrorResponseSchema, create(GrainErrorResponseSchema, { err: message || reason })),
+  ...errorReplies(GrainErrorResponseSchema, ({ message, reason }) => ({ err: message || reason })),
 
   readReply(typeName, data) {
     if (typeName !== GrainErrorResponseSchema.typeName) return { typeName, data };

@@ -177,11 +177,9 @@ export class NamedActors implements Process {
     registry.get(target).sendUserMessage(target, new MessageEnvelope(messageOf(messageOrEnvelope), relay));
   }
 
-  #replyWithError(sender: PID | undefined, { code, message }: ProtogateError): void {
+  #replyWithError(sender: PID | undefined, error: ProtogateError): void {
     const { canRead, system } = this.#deps;
-    if (sender === undefined || !canRead(grain.errorTypeName)) return;
-    const error = grain.encodeError({ reason: code, message: `${code}: ${message}`, metadata: {} });
-    system.root.send(sender, new EncodedMessage(grain.errorTypeName, error));
+    if (sender !== undefined && canRead(grain.errorTypeName)) system.root.send(sender, grain.errorReply(error));
   }
 
   async #watch(pid: PID, watcher: PID): Promise<void> {

@@ -1,6 +1,6 @@
-import { create, toBinary } from '@bufbuild/protobuf';
 import { decode } from '../decode.ts';
 import type { GrainDialect, GrainReplyInfo } from '../dialect.ts';
+import { errorReplies } from '../error-reply.ts';
 import { GrainResponseSchema } from '../gen/grain_pb.ts';
 import { grainCalls } from '../grain-request.ts';
 import { GrainErrorResponseSchema } from './gen/grain_error_pb.ts';
@@ -11,10 +11,8 @@ export const grain: GrainDialect = {
   ...grainCalls,
   needsTypeName: true,
 
-  errorTypeName: GrainErrorResponseSchema.typeName,
   // Builds before 1.8 ignore the code. There is no field for metadata (cluster.md §13).
-  encodeError: ({ message, reason }) =>
-    toBinary(GrainErrorResponseSchema, create(GrainErrorResponseSchema, { err: message || reason, code: reason })),
+  ...errorReplies(GrainErrorResponseSchema, ({ message, reason }) => ({ err: message || reason, code: reason })),
 
   readReply(typeName, data): GrainReplyInfo {
     if (typeName === GrainErrorResponseSchema.typeName) {

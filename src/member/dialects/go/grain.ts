@@ -1,7 +1,7 @@
-import { create, toBinary } from '@bufbuild/protobuf';
 import { camelCaseName } from '../camel-case-name.ts';
 import { decode } from '../decode.ts';
 import type { GrainDialect, GrainErrorInfo, GrainReplyInfo } from '../dialect.ts';
+import { errorReplies } from '../error-reply.ts';
 import { GrainResponseSchema } from '../gen/grain_pb.ts';
 import { grainCalls } from '../grain-request.ts';
 import { GrainErrorResponseSchema } from './gen/grain_error_pb.ts';
@@ -11,13 +11,12 @@ export const grain: GrainDialect = {
   ...grainCalls,
   needsTypeName: false,
 
-  errorTypeName: GrainErrorResponseSchema.typeName,
   // The message must not be empty, because readers would use the reason as the message. Go also sends UNKNOWN for plain errors.
-  encodeError: ({ message, reason, metadata }) =>
-    toBinary(
-      GrainErrorResponseSchema,
-      create(GrainErrorResponseSchema, { reason: reason || 'UNKNOWN', message: message || reason || 'UNKNOWN', metadata: { ...metadata } }),
-    ),
+  ...errorReplies(GrainErrorResponseSchema, ({ message, reason, metadata }) => ({
+    reason: reason || 'UNKNOWN',
+    message: message || reason || 'UNKNOWN',
+    metadata: { ...metadata },
+  })),
 
   readReply(typeName, data): GrainReplyInfo {
     if (typeName === GrainErrorResponseSchema.typeName) return { error: readError(data) };

@@ -89,7 +89,7 @@ for (const name of ['csharp', 'go'] as const) {
       await assert.rejects(client.sayHello({ name: 'large' }), {
         code: 'GRAIN_FAILED',
         reason: 'TOO_LARGE',
-        message: /the reply cannot be sent: hello\.HelloResponse needs 5\d{6} bytes, but peers accept at most 4\d{6}/,
+        message: /^TOO_LARGE: the reply cannot be sent: hello\.HelloResponse needs 5\d{6} bytes, but peers accept at most 4\d{6}/,
       });
       assert.deepEqual(
         logged.map(({ peer, err }) => [peer, err?.code]),
