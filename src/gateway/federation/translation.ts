@@ -1,5 +1,6 @@
 import { isRetryable, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
+import { argumentProblem } from '../../member/cluster/index.ts';
 import type { Dialect, GrainErrorInfo } from '../../member/dialects/index.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import { whyNotProtobuf } from '../transcode/foreign-message.ts';
@@ -74,8 +75,8 @@ export class Translation {
         `no schema describes method ${methodIndex} of ${kind}, and its members need the type of the argument: add the .proto file to \`schemas\` of the gateway`,
       );
     // Go ignores the type name. It would read an argument of another type without an error.
-    if (method !== undefined && typeName !== method.input && data.length > 0)
-      throw new ProtogateError('BAD_REQUEST', `${kind}.${method.name} takes ${method.input}, not ${typeName}`);
+    const wrongType = method && argumentProblem(method, call);
+    if (wrongType !== undefined) throw new ProtogateError('BAD_REQUEST', `${kind}.${wrongType}`);
     return { request: this.#checked(home.grain.encodeCall(methodIndex, typeName ?? '', data), home), method };
   }
 
@@ -138,6 +139,7 @@ function copyOf({ typeName, data, serializerId }: EncodedMessage): EncodedMessag
   return new EncodedMessage(typeName, Buffer.from(data), serializerId);
 }
 
+/** Not `readMethodCall`: the home cluster decides about methods that the schemas of the gateway do not have. */
 function readCall({ grain }: Dialect, request: EncodedMessage, methods: readonly KindMethod[] | undefined) {
   try {
     return grain.readCall(request, methods);

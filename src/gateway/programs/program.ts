@@ -1,8 +1,8 @@
 import { ByteBudget, headerBytes, heldBytes } from '../../common/byte-budget.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage, type Headers } from '../../member/actor/index.ts';
-import { GrainError } from '../../member/cluster/index.ts';
-import type { Dialect, GrainRequestInfo } from '../../member/dialects/index.ts';
+import { GrainError, readMethodCall } from '../../member/cluster/index.ts';
+import type { Dialect } from '../../member/dialects/index.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
@@ -172,25 +172,13 @@ export class Program {
     throw new ProtogateError('TOO_LARGE', `the state has ${bytes} bytes, ${limit}`);
   }
 
-  /** The errors have the same reasons as those of grains in TypeScript. */
   #readCall(message: EncodedMessage): { readonly method: KindMethod; readonly data: Uint8Array } {
     const { config, dialect, schemas } = this.#options;
     const service = schemas.current.findService(config.kind);
     if (service === undefined) throw new KindNotDescribed(`no schema defines the kind ${config.kind}: add its .proto file to schemas`);
-    let call: GrainRequestInfo | undefined;
-    try {
-      call = dialect.grain.readCall(message, service.methods);
-    } catch (cause) {
-      throw new GrainError('INVALID_ARGUMENT', toError(cause).message, { cause });
-    }
+    const call = readMethodCall(dialect.grain, message, service);
     if (call === undefined) throw onlyCalls(config.kind);
-    const { methodIndex, typeName, data } = call;
-    const method = service.methods[methodIndex];
-    if (method === undefined) throw new GrainError('UNIMPLEMENTED', `${service.name} has no method ${methodIndex}`);
-    // Go sends no type name. An empty message may have the type name of another language.
-    if (typeName !== '' && typeName !== method.input && data.length > 0)
-      throw new GrainError('INVALID_ARGUMENT', `${method.name} takes ${method.input}, not ${typeName}`);
-    return { method, data };
+    return { method: service.methods[call.methodIndex]!, data: call.data };
   }
 
   #bodyOf({ method: { name, input }, argument: data }: ProgramCall): Uint8Array {

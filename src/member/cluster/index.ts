@@ -4,6 +4,7 @@ export type { Persistence, StateKey, VersionedState } from './activations/persis
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';
+export { argumentProblem, readMethodCall } from './calls/method-call.ts';
 export { ProtobufCodec } from './calls/protobuf-codec.ts';
 export type { ClusterRequestOptions } from './calls/request.ts';
 export { ClientChanged } from './client.ts';

@@ -19,6 +19,7 @@ import type { ClusterInit, ClusterKind, KindNames, VirtualActor } from '../activ
 import { GrainError } from '../calls/grain-error.ts';
 import { GrainCall, type GrainMethod, GrainReply, reflectiveMethod } from '../calls/grain-message.ts';
 import { type GrainMethods, isUnary, memberName } from '../calls/grain-service.ts';
+import { readMethodCall, type ServiceSignature } from '../calls/method-call.ts';
 import type { Cluster } from '../cluster.ts';
 import { CallContext } from './call-context.ts';
 
@@ -91,7 +92,10 @@ function grainKind<Service extends DescService>({ service, methods = {}, reentra
   const reentrantNames = reentrantMethods(service, reentrant);
   return {
     service,
-    inputs: service.methods.map(({ input }) => ({ input: input.typeName })),
+    signature: {
+      name: service.typeName,
+      methods: service.methods.map((desc) => ({ name: desc.name, input: desc.input.typeName, isStreaming: !isUnary(desc) })),
+    },
     methods: service.methods.map((desc, index) => {
       if (!isUnary(desc)) return undefined;
       const name = memberName(desc);
@@ -204,8 +208,7 @@ interface KindMethod extends GrainMethod {
 /** The parts that all activations of a kind share. */
 interface GrainKind {
   readonly service: DescService;
-  /** The argument types of its methods. */
-  readonly inputs: readonly { readonly input: string }[];
+  readonly signature: ServiceSignature;
   /** By index. Undefined for streaming methods. */
   readonly methods: readonly (KindMethod | undefined)[];
   /** Whether any method is reentrant. */
@@ -280,9 +283,9 @@ class GrainActor implements VirtualActor {
   #receiveEncoded(ctx: Context, message: EncodedMessage): void | Promise<void> {
     let call: GrainRequestInfo | undefined;
     try {
-      call = this.#dialect.readCall(message, this.#kind.inputs);
+      call = readMethodCall(this.#dialect, message, this.#kind.signature);
     } catch (error) {
-      respond(ctx, this.#error(new GrainError('INVALID_ARGUMENT', toError(error).message, { cause: error })));
+      respond(ctx, this.#error(error));
       return;
     }
     return call === undefined ? this.#receiveOther(ctx) : this.#call(ctx, call);
@@ -297,7 +300,8 @@ class GrainActor implements VirtualActor {
 
   #call(ctx: Context, call: GrainRequestInfo | GrainCall): void | Promise<void> {
     try {
-      const method = this.#methodOf(call);
+      // `#understands` or `readMethodCall` has checked the index.
+      const method = this.#kind.methods[call instanceof GrainCall ? call.method.index : call.methodIndex]!;
       const request = this.#read(method, call);
       const handler = (this.#grain as Readonly<Record<string, AnyMethod | undefined>>)[method.name];
       if (handler === undefined) throw new GrainError('UNIMPLEMENTED', `${this.#name} does not implement ${method.desc.name}`);
@@ -355,24 +359,11 @@ class GrainActor implements VirtualActor {
     return this.#lastReplies;
   }
 
-  #methodOf(call: GrainRequestInfo | GrainCall): KindMethod {
-    const { methods, service } = this.#kind;
-    const index = call instanceof GrainCall ? call.method.index : call.methodIndex;
-    const method = methods[index];
-    if (method !== undefined) return method;
-    const streaming = service.methods[index];
-    const what = streaming === undefined ? `no method ${index}` : `the method ${streaming.name}, but streaming is not supported`;
-    throw new GrainError('UNIMPLEMENTED', `${service.typeName} has ${what}`);
-  }
-
   #read({ desc: { name }, input }: KindMethod, call: GrainRequestInfo | GrainCall): Message {
-    const expected = input.desc.typeName;
-    // Go sends no type name. An empty message may have the type name of another language.
-    if (!(call instanceof GrainCall) && call.typeName !== '' && call.typeName !== expected && call.data.length > 0)
-      throw new GrainError('INVALID_ARGUMENT', `${name} takes ${expected}, not ${call.typeName}`);
     try {
       return call instanceof GrainCall ? call.readArgument() : input.decode(call.data);
     } catch (cause) {
+      const expected = input.desc.typeName;
       throw new GrainError('INVALID_ARGUMENT', `the argument of ${name} is not a valid ${expected}: ${toError(cause).message}`, { cause });
     }
   }
