@@ -3,13 +3,11 @@ import type { LogFields, Logger } from './logger.ts';
 import { printable, visible } from './output.ts';
 import { Throttle } from './throttle.ts';
 
-/** Minimum time between two lines with the same text and the same error, in ms. All activations of a kind can fail for the same reason. */
-const INTERVAL_MS = 10_000;
-/** Maximum lines in this time. */
-const MAX_LINES = 100;
-
-/** Logs warnings and errors to the console. The default logger of the library. */
-export function consoleLogger(common: LogFields = {}, throttle = new Throttle(INTERVAL_MS, undefined, MAX_LINES)): Logger {
+/**
+ * Logs warnings and errors to the console. The default logger of the library. It logs the same text with the same error once in 10 s, because
+ * all activations of a kind can fail for the same reason.
+ */
+export function consoleLogger(common: LogFields = {}, throttle = new Throttle()): Logger {
   const log = (fields: LogFields, message: string): void => {
     const { err, ...others } = { ...common, ...fields };
     const key = err instanceof Error ? `${message}: ${err.message}` : message;

@@ -6,29 +6,29 @@ import { Throttle } from '../../src/common/throttle.ts';
 
 it('passes one event per interval and key, and counts the suppressed ones', () => {
   let now = 0;
-  const throttle = new Throttle(1000, () => now);
-  assert.equal(throttle.pass('a'), 0);
-  assert.equal(throttle.pass('a'), undefined);
-  assert.equal(throttle.pass('a'), undefined);
-  assert.equal(throttle.pass('b'), 0);
+  const throttle = new Throttle(1000);
+  assert.equal(throttle.pass('a', now), 0);
+  assert.equal(throttle.pass('a', now), undefined);
+  assert.equal(throttle.pass('a', now), undefined);
+  assert.equal(throttle.pass('b', now), 0);
   now = 999;
-  assert.equal(throttle.pass('a'), undefined);
+  assert.equal(throttle.pass('a', now), undefined);
   now = 1000;
-  assert.equal(throttle.pass('a'), 3);
-  assert.equal(throttle.pass('a'), undefined);
+  assert.equal(throttle.pass('a', now), 3);
+  assert.equal(throttle.pass('a', now), undefined);
 });
 
 it('removes the oldest key when it is full', () => {
-  const throttle = new Throttle(1000, () => 0);
-  for (let i = 0; i <= 1000; i++) throttle.pass(`peer ${i}`);
-  assert.equal(throttle.pass('peer 1000'), undefined);
-  assert.equal(throttle.pass('peer 0'), 0);
+  const throttle = new Throttle(1000, Number.POSITIVE_INFINITY);
+  for (let i = 0; i <= 1000; i++) throttle.pass(`peer ${i}`, 0);
+  assert.equal(throttle.pass('peer 1000', 0), undefined);
+  assert.equal(throttle.pass('peer 0', 0), 0);
 });
 
 it('limits the total number of events per interval, and truncates long keys', () => {
   let now = 0;
-  const throttle = new Throttle(1000, () => now, 2);
-  const passed = () => ['a', 'b', 'c', 'd'].filter((key) => throttle.pass(`${key}${'x'.repeat(1000)}${now}`) !== undefined);
+  const throttle = new Throttle(1000, 2);
+  const passed = () => ['a', 'b', 'c', 'd'].filter((key) => throttle.pass(`${key}${'x'.repeat(1000)}${now}`, now) !== undefined);
   assert.deepEqual(passed(), ['a', 'b']);
   now = 1000;
   assert.deepEqual(passed(), ['a', 'b']);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { unlessAborted, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import { ClientChanged, ClientsOnly, Cluster, type ClusterKind, ClusterTopology, kindName } from '../../member/cluster/index.ts';
@@ -74,7 +74,6 @@ export class Membership {
   readonly #config: MembershipConfig;
   readonly #deps: MembershipDeps;
   readonly #logger: Logger;
-  readonly #throttledLogger: ThrottledLogger;
   readonly #closed = new AbortController();
   /** The current or last attempt to join. */
   #joining: Promise<void> | undefined;
@@ -109,7 +108,6 @@ export class Membership {
     this.#config = config;
     this.#deps = deps;
     this.#logger = deps.logger.child({ membership: config.name });
-    this.#throttledLogger = new ThrottledLogger(this.#logger);
     this.#port = config.listen.port;
     this.dialect = dialects[config.dialect];
     this.#isOnlyClient = config.role === 'client' || config.lookup === 'storage';
@@ -428,7 +426,7 @@ export class Membership {
         if (signal.aborted) return;
         if (error instanceof ClientsOnly) this.#isOnlyClient = true;
         const { message } = toError(error);
-        this.#throttledLogger.error(message, { err: error }, `cannot join ${this.clusterName} yet: ${message}`);
+        limited(this.#logger, 'cannot join', message)?.error({ err: error }, `cannot join ${this.clusterName} yet: ${message}`);
         this.#endCluster(message);
         this.#onFailure(message);
         const isUnreachable = error instanceof ProtogateError && error.code === 'UNREACHABLE';

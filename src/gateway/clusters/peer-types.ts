@@ -1,5 +1,5 @@
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { Cluster } from '../../member/cluster/index.ts';
 import { type Dialect, isClusterDialect } from '../../member/dialects/index.ts';
 import type { Offers } from '../federation/offers.ts';
@@ -24,11 +24,9 @@ const MAX_WARNINGS = 10;
 /** The message types that the members of a cluster can receive. Go members can crash if their program does not contain a type. */
 export class PeerTypes {
   readonly #deps: PeerTypesDeps;
-  readonly #logger: ThrottledLogger;
 
   constructor(deps: PeerTypesDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.logger, { maxLines: MAX_WARNINGS });
   }
 
   /**
@@ -59,7 +57,8 @@ export class PeerTypes {
     // The ids of Kotlin nodes do not show which messages are replies.
     if (isClusterDialect(dialect)) remote.guard.declareReplyTypes(replyTypes);
     else remote.guard.declareTypes(replyTypes);
-    for (const problem of this.methodProblems(kinds)) this.#logger.error(problem, {}, problem);
+    for (const problem of this.methodProblems(kinds))
+      limited(this.#deps.logger, 'peer types', problem, { maxLines: MAX_WARNINGS })?.error({}, problem);
   }
 
   /** Calls of Kotlin nodes contain no method. So their type must select one. */

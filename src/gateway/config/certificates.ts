@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isDue, type PemFiles } from '../../common/certificate.ts';
+import { type Limit, limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import {
   ConfigError,
   type ConfigProblem,
@@ -32,14 +32,12 @@ export class Certificates {
   readonly #loaded = new Map<TlsSection, PemFiles>();
   readonly #certificates = new Map<string, X509Certificate>();
   readonly #logger: Logger;
-  readonly #dailyLogger: ThrottledLogger;
   readonly #timer: NodeJS.Timeout;
 
   /** @throws ConfigError (CONFIG_INVALID) if a file is invalid */
   constructor(config: GatewayConfig, logger: Logger) {
     this.#sections = tlsSections(config);
     this.#logger = logger;
-    this.#dailyLogger = new ThrottledLogger(logger, { intervalMs: DAY_MS, now: () => Date.now() });
     for (const [key, section] of this.#sections) {
       const problems = this.#load(key, section);
       if (problems.length > 0) throw new ConfigError(problems);
@@ -86,7 +84,10 @@ export class Certificates {
       const problems = this.#load(key, section);
       if (problems.length === 0) this.#logger.info({ key }, 'new connections use the renewed certificates');
       for (const { message } of problems)
-        this.#dailyLogger.error(message, { key }, `changed certificates are refused, the previous ones stay in use: ${message}`);
+        limited(this.#logger, 'certificate refused', message, daily())?.error(
+          { key },
+          `changed certificates are refused, the previous ones stay in use: ${message}`,
+        );
     }
     this.#warn();
   }
@@ -97,7 +98,7 @@ export class Certificates {
       if (!isDue(Date.parse(validFrom), expiryMs, WARNING_MS)) continue;
       const remainingMs = expiryMs - Date.now();
       const text = `the certificate ${certificate} ${remainingMs > 0 ? 'expires' : 'expired'} on ${new Date(expiryMs).toISOString()}: renew it`;
-      this.#dailyLogger[remainingMs > 0 ? 'warn' : 'error'](text, { certificate }, text);
+      limited(this.#logger, 'certificate expiry', text, daily())?.[remainingMs > 0 ? 'warn' : 'error']({ certificate }, text);
     }
   }
 }
@@ -110,4 +111,8 @@ function isUnchanged({ ca, cert, key }: TlsSection, files: PemFiles = {}): boole
   } catch {
     return false;
   }
+}
+
+function daily(): Limit {
+  return { intervalMs: DAY_MS, nowMs: Date.now() };
 }

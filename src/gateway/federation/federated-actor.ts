@@ -1,6 +1,7 @@
 import { headerBytes, heldBytes } from '../../common/byte-budget.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import type { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
+import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, type RootContext, Stopping, Touch } from '../../member/actor/index.ts';
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import { toApiError } from '../api/api-error.ts';
@@ -33,7 +34,7 @@ export interface OfferedKind {
   /** Each kind has its own capacity in each cluster, so that a kind without replies, or the callers of one cluster, do not block others. */
   readonly capacity: CallCapacity;
   readonly metrics: ApiMetrics;
-  readonly logger: ThrottledLogger;
+  readonly logger: Logger;
 }
 
 /**
@@ -133,9 +134,13 @@ export class FederatedActor implements VirtualActor {
       code = error.code;
       problem = error.message;
       const isReported = this.#sendError(sender, error);
-      if (thrown instanceof ForwardingLoop) logger.error(`loop ${home.name}`, { kind: home.name }, `federation: ${thrown.message}`);
+      if (thrown instanceof ForwardingLoop)
+        limited(logger, 'federation loop', home.name)?.error({ kind: home.name }, `federation: ${thrown.message}`);
       else if (!isReported || code === 'INTERNAL')
-        logger.warn(`${home.name} ${code}`, { kind: home.name, identity: this.#identity, err: thrown }, 'cannot forward a message');
+        limited(logger, 'federation call', `${home.name} ${code}`)?.warn(
+          { kind: home.name, identity: this.#identity, err: thrown },
+          'cannot forward a message',
+        );
     }
     if (permit !== undefined) capacity.release(permit);
     observed.end(code, problem);

@@ -1,6 +1,6 @@
 import type { Registry } from 'prom-client';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { Member } from '../../member/cluster/index.ts';
 import type { Membership } from '../clusters/membership.ts';
 import { readGauge } from '../telemetry/metrics.ts';
@@ -46,7 +46,6 @@ export class Federation {
    */
   start(): void {
     const { offers, logger } = this.#options;
-    const throttledLogger = new ThrottledLogger(logger);
     for (const offer of offers.all) {
       const { home, name, membership } = offer;
       let wasAvailable = false;
@@ -59,7 +58,10 @@ export class Federation {
         const { joined, members } = this.#membershipOf(offer).cluster;
         const conflicts = this.#conflictsOf(offer);
         if (conflicts.length > 0)
-          throttledLogger.error(`${membership}/${name}`, { membership, kind: name }, `federation: ${describeConflict(offer, conflicts)}`);
+          limited(logger, `federation conflict ${membership}/${name}`)?.error(
+            { membership, kind: name },
+            `federation: ${describeConflict(offer, conflicts)}`,
+          );
         if (offers.whyNotHosted(offer) === 'withheld' && joined && hostsOf(offer, members).length === 0) {
           releasing ??= setTimeout(() => {
             releasing = undefined;

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { addressOf, type ClusterKind, type Member } from '../../member/cluster/index.ts';
 import { type Dialect, dialects } from '../../member/dialects/index.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
@@ -71,8 +70,7 @@ export class Offers {
   constructor(options: OffersOptions) {
     const { config, logger } = options;
     this.#options = options;
-    const throttledLogger = new ThrottledLogger(logger);
-    this.all = config.federation.flatMap((entry, index) => this.#offersOf(entry, keyOf(entry, index), throttledLogger));
+    this.all = config.federation.flatMap((entry, index) => this.#offersOf(entry, keyOf(entry, index), logger));
   }
 
   /** The kinds to host in a membership. */
@@ -163,7 +161,7 @@ export class Offers {
     return this.all.filter((offer) => offer.membership === membership);
   }
 
-  #offersOf(entry: FederationConfig, key: string, logger: ThrottledLogger): readonly Offer[] {
+  #offersOf(entry: FederationConfig, key: string, logger: Logger): readonly Offer[] {
     const { config, schemas, transcoder, memberships, metrics } = this.#options;
     const { limits } = config;
     const membership = (name: string) => memberships.find((each) => each.name === name)!;

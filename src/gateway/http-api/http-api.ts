@@ -3,8 +3,8 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
 import { apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { ClusterClient, KindDescription } from '../api/cluster-client.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { ReadinessReport } from '../api/readiness.ts';
@@ -84,20 +84,22 @@ export class HttpApi {
   readonly #hosts: ReadonlySet<string>;
   readonly #server: Server;
   readonly #connections: Connections;
-  readonly #log: ThrottledLogger;
   readonly #dashboard: Dashboard;
   readonly #paths: Paths;
   #draining = false;
 
   constructor(options: HttpApiOptions) {
     this.#options = options;
-    this.#log = new ThrottledLogger(options.logger);
     this.#hosts = new Set(options.hosts?.map((name) => name.toLowerCase()));
     this.#server = createHttpServer(options, (request, response) => void this.#serve(request, response));
     this.#connections = new Connections({
       maxConnections: options.maxInFlight + IDLE_CONNECTIONS,
       maxBufferedBytes: MAX_BUFFERED_BYTES,
-      onFull: () => this.#log.warn('full', {}, 'too many idle or slow HTTP clients: closed the connection that was inactive longest'),
+      onFull: () =>
+        limited(this.#options.logger, 'http full')?.warn(
+          {},
+          'too many idle or slow HTTP clients: closed the connection that was inactive longest',
+        ),
     });
     this.#server.on('connection', (socket) => this.#connections.add(socket));
     this.#dashboard = new Dashboard(options, () => this.address);
@@ -111,7 +113,7 @@ export class HttpApi {
       this.#server.listen(port, host);
       await once(this.#server, 'listening');
       // A connection that cannot be accepted (out of file handles) must not end the process.
-      this.#server.on('error', (err) => this.#log.error('accept', { err }, 'cannot accept a connection'));
+      this.#server.on('error', (err) => limited(this.#options.logger, 'http accept')?.error({ err }, 'cannot accept a connection'));
     } catch (cause) {
       const message = `the HTTP API cannot listen on ${host}:${port} (${toError(cause).message}); choose another http.listen`;
       throw new ProtogateError('UNREACHABLE', message, { cause });
@@ -177,17 +179,21 @@ export class HttpApi {
   #checkHost(host: string): void {
     if (isOwnHost(host, this.#hosts)) return;
     const message = `the host ${host} is not a name of this gateway; add it to http.hosts to allow it`;
-    this.#log.warn('host', { host }, 'rejected a request: its host is not in http.hosts');
+    limited(this.#options.logger, 'http host')?.warn({ host }, 'rejected a request: its host is not in http.hosts');
     throw new ProtogateError('DENIED', message);
   }
 
   #fail(response: ServerResponse, error: unknown): void {
     const { status, headers, body } = errorResponse(error);
     if (response.headersSent) {
-      this.#log.warn(`lost ${body.code}`, { code: body.code }, `a message over HTTP was lost: ${apiErrorOf(error).message}`);
+      limited(this.#options.logger, 'http lost', body.code)?.warn(
+        { code: body.code },
+        `a message over HTTP was lost: ${apiErrorOf(error).message}`,
+      );
       return;
     }
-    if (body.code === 'INTERNAL') this.#log.error('internal', { err: toError(error) }, 'a request failed with an internal error');
+    if (body.code === 'INTERNAL')
+      limited(this.#options.logger, 'http internal')?.error({ err: toError(error) }, 'a request failed with an internal error');
     sendJson(response, status, body, headers);
   }
 }

@@ -1,5 +1,5 @@
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { type Clock, systemClock, type Timer } from '../../member/actor/index.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import type { Message } from '../nats/client/message.ts';
@@ -83,7 +83,6 @@ interface OwnLease extends GroupLeaseOptions {
 export class GroupLeases {
   readonly #options: GroupLeasesOptions;
   readonly #clock: Clock;
-  readonly #logger: ThrottledLogger;
   readonly #leases = new Set<OwnLease>();
   /** The leases that other gateways have or want, by the id of the gateway. Contains only keys of `#leases`. */
   readonly #others = new Map<string, { readonly keys: ReadonlySet<string>; readonly receivedMs: number }>();
@@ -97,7 +96,6 @@ export class GroupLeases {
   constructor(options: GroupLeasesOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#logger = new ThrottledLogger(options.logger, { intervalMs: 60_000 });
   }
 
   /** Why this gateway gets no lease, and what to do. Undefined if nothing is wrong. */
@@ -241,7 +239,7 @@ export class GroupLeases {
     for (const { key, phase, confirmedMs, sinceMs } of this.#leases) {
       if (phase !== 'wanted' || confirmedMs !== undefined || nowMs < Math.max(sinceMs, this.#listeningSinceMs) + REFUSED_MS) continue;
       this.#problem = `this gateway does not publish the messages of topics: permit its NATS user to publish to ${PING}`;
-      this.#logger.error('refused', { lease: key }, this.#problem);
+      limited(this.#options.logger, 'lease refused', '', { intervalMs: 60_000 })?.error({ lease: key }, this.#problem);
     }
   }
 }

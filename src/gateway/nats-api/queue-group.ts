@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { natsErrorCode } from '../nats/client/errors.ts';
 import type { Message } from '../nats/client/message.ts';
@@ -45,8 +45,8 @@ const REPLY_TIMEOUT_MS = 1000;
 const RETRY_MS = 5000;
 /** Pause after the connection was lost. */
 const RECONNECT_MS = 200;
-/** Throttling interval of the log. Longer than usual, because any client can send a PING and fill the log. */
-const LOG_INTERVAL_MS = 60_000;
+/** The interval is longer than usual, because any client can send a PING and fill the log. */
+const LOG_LIMIT = { intervalMs: 60_000 };
 
 /**
  * Compares the clusters of the gateways that share a prefix and a queue group. NATS delivers each request to any one of these gateways. If
@@ -57,12 +57,10 @@ export class QueueGroup {
   readonly metadata: Readonly<Record<string, string>>;
   readonly #options: QueueGroupOptions;
   readonly #clusters: ReadonlySet<string>;
-  readonly #logger: ThrottledLogger;
 
   constructor(options: QueueGroupOptions) {
     const { prefix, queue, clusters } = options;
     this.#options = options;
-    this.#logger = new ThrottledLogger(options.logger, { intervalMs: LOG_INTERVAL_MS });
     this.#clusters = new Set(clusters);
     const metadata = { prefix, queue, clusters: [...this.#clusters].sort().join(', ') };
     for (const [key, text] of Object.entries(options.common ?? {}))
@@ -94,7 +92,7 @@ export class QueueGroup {
       hadConflict = others.length > 0;
       if (hadConflict) {
         const reason = this.#describeDifference(others[0] as Gateway);
-        this.#logger.error('difference', {}, `not accepting requests: ${reason}`);
+        limited(this.#options.logger, 'queue group', 'difference', LOG_LIMIT)?.error({}, `not accepting requests: ${reason}`);
         onConflict(reason);
       }
       await delay(RETRY_MS, undefined, { signal });
@@ -139,7 +137,7 @@ export class QueueGroup {
       if (socket.isClosed()) return undefined;
       if (natsErrorCode(error) !== 'NO_RESPONDERS') {
         const text = `cannot look for other gateways: permit publishing to ${PING} and subscribing to _INBOX.>`;
-        this.#logger.warn('ping', { err: toError(error) }, text);
+        limited(this.#options.logger, 'queue group', 'ping', LOG_LIMIT)?.warn({ err: toError(error) }, text);
       }
     }
     return socket.isClosed() ? undefined : others;
@@ -150,7 +148,7 @@ export class QueueGroup {
   }
 
   #compare(other: Gateway): void {
-    for (const [part, text] of this.#differencesFrom(other)) this.#logger.error(part, {}, text);
+    for (const [part, text] of this.#differencesFrom(other)) limited(this.#options.logger, 'queue group', part, LOG_LIMIT)?.error({}, text);
   }
 
   /** The parts that differ, each with a description. */

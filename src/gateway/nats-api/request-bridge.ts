@@ -1,7 +1,7 @@
 import { API_ERRORS, type ApiError, type ApiErrorCode, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { type LimitedLogger, limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import type { Admission } from '../api/admission.ts';
 import type { CallCapacity, Permit } from '../api/call-capacity.ts';
@@ -124,7 +124,6 @@ export class RequestBridge {
   readonly #replyHeaders = new ReplyHeaders();
   /** Used for calls without counters from `countersOf`. */
   readonly #counters = new EndpointCounters();
-  readonly #logger: ThrottledLogger;
   readonly #metrics: ApiMetrics;
   readonly #now: () => number;
   #unsubscribe: (() => Promise<void>) | undefined;
@@ -149,7 +148,6 @@ export class RequestBridge {
     this.#admission = options.admission;
     this.#noHeaders = options.contentType === undefined ? NO_HEADERS : noHeaders(options.contentType);
     this.#now = options.now ?? (() => performance.now());
-    this.#logger = new ThrottledLogger(options.logger, { now: this.#now });
     this.#metrics = options.metrics ?? new ApiMetrics();
     this.#largeMessages = new LargeMessages({
       turns: options.turns,
@@ -234,7 +232,7 @@ export class RequestBridge {
     this.#counters.add(0, 'SHED', `SHED: ${OVERLOADED.message}`);
     const isLost = !reply || !this.#replySubjects.allows(reply);
     const event = isLost ? 'a message over NATS was lost' : 'rejected calls over NATS';
-    this.#logger.warn(event, { subject }, `${event}: ${OVERLOADED.message}`);
+    this.#limited('overload', event)?.warn({ subject }, `${event}: ${OVERLOADED.message}`);
     if (!isLost && this.#errorReplies) this.#connection.publish(reply, OVERLOADED_REPLY.body, OVERLOADED_REPLY.headers);
     this.#metrics.begin('nats', '', startedMs)('SHED', startedMs, isLost);
   }
@@ -365,11 +363,11 @@ export class RequestBridge {
     this.#errors++;
     pending.error = excerpt(`${code}: ${problem}`, MAX_TEXT);
     const fields = { subject, code };
-    // Nobody else knows about a lost message. So its line has a key that errors of requests do not use.
-    const key = replySubject ? code : `lost ${kind} ${code}`;
-    if (code === 'INTERNAL') this.#logger.error(key, { ...fields, err: toError(thrown) }, 'a call over NATS failed with an internal error');
-    else if (replySubject) this.#logger.warn(key, fields, `a call over NATS failed: ${problem}`);
-    else this.#logger.warn(key, fields, `a message over NATS was lost: ${problem}`);
+    // Nobody else knows about a lost message. So its line has a topic that errors of requests do not use.
+    const log = replySubject ? this.#limited('failed', code) : this.#limited('lost', `${kind} ${code}`);
+    if (code === 'INTERNAL') log?.error({ ...fields, err: toError(thrown) }, 'a call over NATS failed with an internal error');
+    else if (replySubject) log?.warn(fields, `a call over NATS failed: ${problem}`);
+    else log?.warn(fields, `a message over NATS was lost: ${problem}`);
     if (!replySubject || !this.#errorReplies) return code;
     const { headers, body } = errorReply(error, request.isFromGateway);
     if (request.traceparent !== undefined) headers.append('traceparent', request.traceparent);
@@ -381,7 +379,7 @@ export class RequestBridge {
     const result = this.#connection.publish(replySubject as string, body, headers);
     if (result === 'dropped') {
       this.#droppedReplies++;
-      this.#logger.warn('dropped', { subject }, 'dropped a reply: not connected to NATS, or the server reads too slowly');
+      this.#limited('dropped')?.warn({ subject }, 'dropped a reply: not connected to NATS, or the server reads too slowly');
     }
     return result;
   }
@@ -399,6 +397,10 @@ export class RequestBridge {
     counters.add(endedMs - startedMs, code, error);
     const call = observed ?? ObservedCall.ofMessage(this.#metrics, 'nats', subject, undefined, startedMs);
     call.end(code, error, endedMs, error !== undefined && replySubject === undefined);
+  }
+
+  #limited(event: string, detail?: string): LimitedLogger | undefined {
+    return limited(this.#options.logger, `nats call ${event}`, detail, { nowMs: this.#now() });
   }
 }
 

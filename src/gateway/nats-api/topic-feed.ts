@@ -1,6 +1,6 @@
 import { type ApiErrorCode, toError } from '../../common/errors.ts';
+import { type LimitedLogger, limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
 import type { Cluster, Subscription } from '../../member/cluster/index.ts';
 import type { ContentType } from '../api/cluster-client.ts';
@@ -37,7 +37,6 @@ interface ActiveSubscription {
 /** Publishes the messages of a topic on a NATS subject, at most once. Messages are dropped while NATS is disconnected. */
 export class TopicFeed {
   readonly #options: TopicFeedOptions;
-  readonly #logger: ThrottledLogger;
   readonly #fields: { readonly topic: string; readonly subject: string };
   readonly #closed = new AbortController();
   readonly #removeListeners: () => void;
@@ -52,9 +51,8 @@ export class TopicFeed {
 
   /** Subscribes when this gateway gets the lease. */
   constructor(options: TopicFeedOptions) {
-    const { topic, subject, membership, leases, connection, logger } = options;
+    const { topic, subject, membership, leases, connection } = options;
     this.#options = options;
-    this.#logger = new ThrottledLogger(logger);
     this.#fields = { topic, subject };
     const removeListeners = [
       membership.watch(() => this.#retryNow()),
@@ -110,7 +108,7 @@ export class TopicFeed {
         await this.#update(signal);
       } catch (error) {
         if (signal.aborted) return;
-        this.#logger.warn('subscribe', { ...this.#fields, err: toError(error) }, 'cannot subscribe to the topic; retrying');
+        this.#limited('subscribe')?.warn({ ...this.#fields, err: toError(error) }, 'cannot subscribe to the topic; retrying');
         this.#retryLater();
       }
     }
@@ -118,9 +116,14 @@ export class TopicFeed {
   }
 
   /** Lets another gateway have the lease, because its NATS user may have the permission. */
+  #limited(event: string): LimitedLogger | undefined {
+    const { logger, topic, subject } = this.#options;
+    return limited(logger, `topic feed ${topic} ${subject}`, event);
+  }
+
   #onRefused(): void {
     this.#refusedMs = performance.now();
-    this.#logger.error('refused', this.#fields, `messages of a topic are lost unless another gateway can publish them: ${this.problem}`);
+    this.#limited('refused')?.error(this.#fields, `messages of a topic are lost unless another gateway can publish them: ${this.problem}`);
     this.#retryLater();
   }
 
@@ -172,12 +175,12 @@ export class TopicFeed {
       else {
         const text = `a ${typeName} of ${body.length} bytes exceeds max_payload of the NATS server and was dropped`;
         count('TOO_LARGE', text);
-        this.#logger.warn('too large', this.#fields, text);
+        this.#limited('too large')?.warn(this.#fields, text);
       }
     } catch (error) {
       const text = `a ${typeName} cannot be published and was dropped`;
       count('BAD_REQUEST', text);
-      this.#logger.warn('unreadable', { ...this.#fields, err: toError(error) }, text);
+      this.#limited('unreadable')?.warn({ ...this.#fields, err: toError(error) }, text);
     }
   }
 }

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { onceAborted } from '../../common/once-aborted.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { openBucket } from './client/bucket.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { isDeleted } from './client/delete-marker.ts';
@@ -29,12 +29,11 @@ const MAX_BYTES = 16 * 1024 ** 2;
 const DEBOUNCE_MS = 200;
 const RETRY_MS = 2000;
 const TIMEOUT_MS = 5000;
-const LOG_INTERVAL_MS = 60_000;
+const LOG_LIMIT = { intervalMs: 60_000 };
 
 /** Watches a NATS KV bucket, whose keys and values are file names and contents. Continues after a reconnect. */
 export class BucketFiles {
   readonly #options: BucketFilesOptions;
-  readonly #logger: ThrottledLogger;
   readonly #stop = new AbortController();
   readonly #loop: Promise<void>;
   #debounce: NodeJS.Timeout | undefined;
@@ -50,7 +49,6 @@ export class BucketFiles {
   /** Starts to watch. */
   constructor(options: BucketFilesOptions) {
     this.#options = options;
-    this.#logger = new ThrottledLogger(options.logger, { intervalMs: LOG_INTERVAL_MS });
     this.#loop = this.#watchLoop();
   }
 
@@ -71,7 +69,10 @@ export class BucketFiles {
         if (signal.aborted) return;
         const { message } = toError(thrown);
         this.#options.onFailure(`the bucket ${bucket} cannot be read: ${message}`);
-        this.#logger.warn(message, { bucket }, `the bucket ${bucket} cannot be read: ${message}; retrying`);
+        limited(this.#options.logger, `unreadable bucket ${bucket}`, message, LOG_LIMIT)?.warn(
+          { bucket },
+          `the bucket ${bucket} cannot be read: ${message}; retrying`,
+        );
       }
       await delay(RETRY_MS, undefined, { signal }).catch(() => {});
     }
@@ -111,7 +112,10 @@ export class BucketFiles {
       return;
     }
     const { bucket } = this.#options;
-    this.#logger.error('limit', { bucket, key }, `ignoring ${key}: the bucket ${bucket} exceeds ${MAX_FILES} files or ${MAX_BYTES} bytes`);
+    limited(this.#options.logger, 'full bucket', bucket, LOG_LIMIT)?.error(
+      { bucket, key },
+      `ignoring ${key}: the bucket ${bucket} exceeds ${MAX_FILES} files or ${MAX_BYTES} bytes`,
+    );
   }
 
   #onChange(files: ReadonlyMap<string, Uint8Array>): void {

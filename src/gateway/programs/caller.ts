@@ -1,7 +1,8 @@
 import type { ByName } from '../../common/by-name.ts';
 import { isApiErrorCode, ProtogateError, toError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import type { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
+import type { Logger } from '../../common/logger.ts';
 import { DeadLetterResponse, type EncodedMessage, type Headers, type PID } from '../../member/actor/index.ts';
 import { type ClusterInit, GrainError } from '../../member/cluster/index.ts';
 import { errorForMembers } from '../clusters/reply-errors.ts';
@@ -14,7 +15,7 @@ export interface Observers {
   /** Durations of calls in seconds, by code. */
   readonly durations: ByName<Series>;
   readonly tracing: Tracing | undefined;
-  readonly logger: ThrottledLogger;
+  readonly logger: Logger;
 }
 
 /** The sender of one call of a program. It gets only the first result, which is also measured, traced and logged. */
@@ -56,7 +57,7 @@ export class Caller {
     // Errors of the program itself concern only its caller.
     if (this.expectsReply && thrown instanceof GrainError) return;
     const fields = { code, kind, identity: excerpt(identity), ...(!(thrown instanceof ProtogateError) && { err: toError(thrown) }) };
-    this.#observers.logger.warn(code, fields, `a call of a program failed: ${error.message}`);
+    limited(this.#observers.logger, 'program call', `${kind} ${code}`)?.warn(fields, `a call of a program failed: ${error.message}`);
   }
 
   /** Tells the caller that this activation has ended. Its cluster client then sends the call to the next activation. */

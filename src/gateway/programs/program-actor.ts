@@ -1,5 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { limited } from '../../common/limited.ts';
 import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import { MultipleActivations } from '../../member/dialects/index.ts';
@@ -130,7 +131,7 @@ export class ProgramActor implements VirtualActor {
   #reportConflict(): void {
     const { identity, kind, self, cluster } = this.#init;
     const text = 'another activation or process has changed the state of a program: loading it again';
-    this.#kind.logger.warn('conflict', { kind, identity: excerpt(identity) }, text);
+    limited(this.#kind.logger, 'program actor', 'conflict')?.warn({ kind, identity: excerpt(identity) }, text);
     cluster.system.eventStream.publish(new MultipleActivations(identity, kind, self));
   }
 

@@ -3,7 +3,6 @@ import { byName } from '../../common/by-name.ts';
 import { ByteBudget } from '../../common/byte-budget.ts';
 import { toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { until } from '../../common/waiting.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
 import { dialects } from '../../member/dialects/index.ts';
@@ -119,7 +118,7 @@ export class Programs {
       ...{ program, tracing, isReentrant: entry.reentrant, isDraining: () => this.#isDraining },
       states: state && { store: () => this.#stores.get(state.bucket)!, ttlMs: state.ttl, memory: this.#memory },
       durations: byName((code) => this.#durations.series({ membership: entry.in, kind: name, code })),
-      logger: new ThrottledLogger(logger.child({ membership: entry.in })),
+      logger: logger.child({ membership: entry.in }),
     };
     const kind: ClusterKind = {
       names: name,

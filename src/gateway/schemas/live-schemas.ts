@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { ConfigProblem, GatewayConfig } from '../config/index.ts';
@@ -27,7 +27,7 @@ export interface LiveSchemasOptions {
 const POLL_INTERVAL_MS = 2000;
 const RETRY_MS = 60_000;
 /** Maximum log lines about changes in 10 s. Any client that can write to the bucket causes them. */
-const MAX_LINES = 10;
+const LOG_LIMIT = { maxLines: 10 };
 
 /**
  * The current schemas, from the files of the configuration and from a NATS KV bucket. They are compiled again after each change. If that
@@ -35,9 +35,6 @@ const MAX_LINES = 10;
  */
 export class LiveSchemas {
   readonly #options: LiveSchemasOptions;
-  readonly #logger: ThrottledLogger;
-  /** Logs conflicts by their configuration key. */
-  readonly #conflictLogger: ThrottledLogger;
   readonly #listeners = new Set<() => void>();
   readonly #timer: NodeJS.Timeout;
   #current: Schemas;
@@ -73,8 +70,6 @@ export class LiveSchemas {
    */
   constructor(options: LiveSchemasOptions) {
     this.#options = options;
-    this.#logger = new ThrottledLogger(options.logger, { maxLines: MAX_LINES });
-    this.#conflictLogger = new ThrottledLogger(options.logger);
     this.#compiled = this.#fingerprint();
     this.#lastPolled = this.#compiled;
     this.#current = options.load();
@@ -175,7 +170,7 @@ export class LiveSchemas {
     this.#fail(toError(thrown).message);
     const effect = this.#isComplete ? 'the previous ones stay in use' : 'the gateway waits for valid ones';
     const text = `changed schemas are refused, ${effect}: ${this.#problem}`;
-    this.#logger.error(text, { bucket: this.#bucket?.name }, text);
+    limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.error({ bucket: this.#bucket?.name }, text);
   }
 
   #replace(load: () => Schemas): void {
@@ -190,16 +185,16 @@ export class LiveSchemas {
     }
     this.#counts.taken++;
     const services = this.#current.services.length;
-    this.#logger.info(`changed ${this.#counts.taken}`, { services }, 'schemas changed');
+    limited(this.#options.logger, 'schemas', `changed ${this.#counts.taken}`, LOG_LIMIT)?.info({ services }, 'schemas changed');
     this.#logIgnored();
     for (const { key, message } of findConflicts(this.#current))
-      this.#conflictLogger.warn(key, { key }, `${key} does not match the schemas: ${message}`);
+      limited(this.#options.logger, `schema conflict ${key}`)?.warn({ key }, `${key} does not match the schemas: ${message}`);
     for (const listener of this.#listeners) listener();
     if (config.nats?.schemaBucket === undefined || this.#bucket !== undefined) this.#markComplete();
   }
 
   #logIgnored(): void {
-    for (const text of this.#current.ignored) this.#logger.warn(text, {}, text);
+    for (const text of this.#current.ignored) limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.warn({}, text);
   }
 
   #fail(problem: string): void {

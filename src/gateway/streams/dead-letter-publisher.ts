@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ApiError, toError } from '../../common/errors.ts';
-import type { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
+import type { Logger } from '../../common/logger.ts';
 import type { StreamMessage } from '../nats/client/jetstream.ts';
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
 
@@ -9,7 +10,7 @@ export interface DeadLetterPublisherOptions {
   readonly durable: string;
   /** The dead-letter stream. If undefined, messages that cannot be handled are only logged. */
   readonly deadLetter?: { readonly queue: DeadLetterQueue; readonly stream: string } | undefined;
-  readonly logger: ThrottledLogger;
+  readonly logger: Logger;
 }
 
 const RETRY_MS = 1000;
@@ -42,13 +43,19 @@ export class DeadLetterPublisher {
         break;
       } catch (thrown) {
         if (!canRetry()) return undefined;
-        logger.error('store', { ...fields, err: toError(thrown) }, 'a dead letter cannot be stored; keeping the message and retrying');
+        limited(logger, `dead letter store ${stream} ${durable}`)?.error(
+          { ...fields, err: toError(thrown) },
+          'a dead letter cannot be stored; keeping the message and retrying',
+        );
       }
       await delay(RETRY_MS);
       if (!canRetry()) return undefined;
     }
     const outcome = deadLetter === undefined ? 'given up: the stream has no deadLetter' : `stored in ${deadLetter.stream}`;
-    logger.warn(`dead ${error.code}`, fields, `a message cannot be handled (${error.message}) and is ${outcome}`);
+    limited(logger, `dead letter ${stream} ${durable}`, error.code)?.warn(
+      fields,
+      `a message cannot be handled (${error.message}) and is ${outcome}`,
+    );
     return deadLetter === undefined ? 'givenUp' : 'deadLettered';
   }
 }

@@ -1,8 +1,8 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { tableText } from '../../common/excerpt.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { Correction, DeadLetter, DeadLetterStream, DeadLetterSummary, DeadLetters } from '../api/dead-letters.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import {
@@ -64,7 +64,6 @@ const DUPLICATE_WINDOW_MS = 3_600_000;
 /** Stores messages that cannot be handled, and replays them: docs/streams.md. */
 export class DeadLetterQueue implements DeadLetters {
   readonly #options: DeadLetterQueueOptions;
-  readonly #throttledLogger: ThrottledLogger;
   /** Streams whose limits were checked. */
   readonly #checkedLimits = new Set<string>();
   readonly #reads = new TaskQueue({ name: 'reads of dead letters', maxRunning: MAX_READS, maxWaiting: MAX_WAITING });
@@ -76,7 +75,6 @@ export class DeadLetterQueue implements DeadLetters {
 
   constructor(options: DeadLetterQueueOptions) {
     this.#options = options;
-    this.#throttledLogger = new ThrottledLogger(options.logger);
   }
 
   /**
@@ -112,7 +110,7 @@ export class DeadLetterQueue implements DeadLetters {
       const { streamSequence } = message.info;
       const text = 'storing a dead letter without its body: with the added headers it exceeds the limit of the server';
       const fields = { stream, source: message.info.stream, sequence: streamSequence, bytes: message.data.length };
-      this.#throttledLogger.error(stream, fields, text);
+      limited(this.#options.logger, 'dead letter body', stream)?.error(fields, text);
       markBodyOmitted(headers, message.data.length);
       await publish(new Uint8Array(0));
     }

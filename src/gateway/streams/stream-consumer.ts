@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { onceAborted } from '../../common/once-aborted.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import type { ConsumerInfo, JetStreamManager, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
@@ -46,7 +46,6 @@ const MIN_MESSAGES = 4;
 /** Pulls from a durable consumer until it is stopped. It continues after the loss of the connection, the stream or the lease. */
 export class StreamConsumer {
   readonly #options: StreamConsumerOptions;
-  readonly #throttledLogger: ThrottledLogger;
   readonly #stop = new AbortController();
   #loop: Promise<void> | undefined;
   #status: PartStatus = { ready: false, detail: 'starting' };
@@ -57,7 +56,6 @@ export class StreamConsumer {
 
   constructor(options: StreamConsumerOptions) {
     this.#options = options;
-    this.#throttledLogger = new ThrottledLogger(options.logger);
     this.#removeListener = options.connection.onChange(() => {
       this.#manager = undefined;
     });
@@ -188,6 +186,9 @@ export class StreamConsumer {
     const { stream, durable } = this.#options;
     const err = toError(thrown);
     this.#status = { ready: false, detail: err.message };
-    this.#throttledLogger.warn(err.message, { stream, durable, err }, `cannot pull from ${stream}: ${err.message}; retrying`);
+    limited(this.#options.logger, `pull ${stream} ${durable}`, err.message)?.warn(
+      { stream, durable, err },
+      `cannot pull from ${stream}: ${err.message}; retrying`,
+    );
   }
 }

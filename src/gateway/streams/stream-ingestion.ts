@@ -1,6 +1,6 @@
 import { type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ClusterClient, ContentType } from '../api/cluster-client.ts';
@@ -104,7 +104,6 @@ export class StreamIngestion {
   readonly #options: StreamIngestionOptions;
   readonly #consumer: StreamConsumer;
   readonly #metrics: ApiMetrics;
-  readonly #logger: ThrottledLogger;
   readonly #noHeaders: CallHeaders;
   readonly #infoOf: (message: StreamMessage) => DeliveryInfo;
   readonly #filter: SubjectPattern;
@@ -136,8 +135,7 @@ export class StreamIngestion {
     const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
     this.#options = options;
     this.#metrics = options.metrics ?? new ApiMetrics();
-    this.#logger = new ThrottledLogger(logger);
-    this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger: this.#logger });
+    this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger });
     this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
     this.#infoOf = deliveryInfoReader(stream, durable);
     this.#filter = SubjectPattern.parse(filter);
@@ -331,7 +329,10 @@ export class StreamIngestion {
     // not use up an attempt.
     if (delivery.call === undefined) delivery.isScheduled = false;
     else delivery.attempts--;
-    this.#logger.warn('outage', { stream: this.#options.stream, code }, `messages wait: ${message}`);
+    limited(this.#options.logger, `ingestion ${this.#options.stream} ${this.#options.durable}`, 'outage')?.warn(
+      { stream: this.#options.stream, code },
+      `messages wait: ${message}`,
+    );
     this.#scheduler.retryAfter(delivery, OUTAGE_RETRY_MS);
   }
 
@@ -341,7 +342,10 @@ export class StreamIngestion {
     this.#counts.retried++;
     const cause = code === 'INTERNAL' ? { err: toError(thrown) } : undefined;
     const fields = { stream, subject: delivery.message.subject, sequence, code, attempts, ...cause };
-    this.#logger.warn(code, fields, `a message could not be handled: ${message}; retrying`);
+    limited(this.#options.logger, `ingestion ${this.#options.stream} ${this.#options.durable}`, code)?.warn(
+      fields,
+      `a message could not be handled: ${message}; retrying`,
+    );
     const delayMs = backoffMs[Math.min(attempts, backoffMs.length) - 1] ?? 0;
     if (lease !== undefined) this.#scheduler.retryAfter(delivery, delayMs);
     else {

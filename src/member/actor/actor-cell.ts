@@ -446,7 +446,9 @@ export class ActorCell extends Supervisor implements MessageInvoker, Parent {
     if (this.#state !== State.Alive) {
       const err = toError(reason);
       const actor = this.self.toString();
-      this.system.failureLogger.error(`${actor} ${err.message}`, { actor, err }, 'actor failed while stopping or restarting');
+      this.system
+        .limited('actor failed to stop', `${actor} ${err.message}`)
+        ?.error({ actor, err }, 'actor failed while stopping or restarting');
       return;
     }
     this.mailbox.suspend();

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { ByteBudget } from '../../common/byte-budget.ts';
 import { consoleLogger } from '../../common/console-logger.ts';
+import { type LimitedLogger, limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { type Clock, systemClock } from './clock.ts';
 import type { DeadLetterProcess } from './dead-letter.ts';
 import { type Dispatcher, TurnDispatcher } from './dispatcher.ts';
@@ -58,15 +58,11 @@ export interface ShutdownOptions {
 
 const DEFAULT_MAILBOX_BYTES = 512 * 1024 * 1024;
 const DEFAULT_SHUTDOWN_TIMEOUT_MS = 10_000;
-/** Maximum number of log lines about failed actors in 10 s. */
-const MAX_FAILURE_LINES = 100;
 
 /** Runs actors under one address. Systems share no state, so one process can have several systems. */
 export class ActorSystem {
   readonly id: string;
   readonly logger: Logger;
-  /** Logs failures of actors. Limited, because anybody who can send a message may be able to make an actor fail. */
-  readonly failureLogger: ThrottledLogger;
   /** The time of the actors. Code that waits for other nodes uses `nodeClock`, because tests stop this clock or advance it by days. */
   readonly clock: Clock;
   readonly nodeClock: Clock;
@@ -94,7 +90,6 @@ export class ActorSystem {
     this.mailbox = options.mailbox ?? unboundedMailbox();
     this.mailboxMemory = new ByteBudget(options.mailboxBytes ?? DEFAULT_MAILBOX_BYTES);
     this.metrics = options.metrics;
-    this.failureLogger = new ThrottledLogger(this.logger, { maxLines: MAX_FAILURE_LINES, now: () => this.nodeClock.now() });
     this.overflows = new OverflowReport(this.logger, this.nodeClock);
     this.eventStream = new EventStream(this.logger);
     const { eventStream, logger, clock, nodeClock, metrics } = this;
@@ -113,6 +108,11 @@ export class ActorSystem {
   /** Sets `host:port`. Call it before you spawn actors that other nodes must reach (ProcessRegistry.setAddress). */
   setAddress(address: string): void {
     this.registry.setAddress(address);
+  }
+
+  /** `limited` with the logger and the clock of this system. Anybody who can send a message may be able to make an actor fail. */
+  limited(topic: string, detail?: string): LimitedLogger | undefined {
+    return limited(this.logger, topic, detail, { nowMs: this.nodeClock.now() });
   }
 
   get deadLetters(): DeadLetterProcess {

@@ -1,7 +1,7 @@
 import type { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Throttle } from '../../common/throttle.ts';
 import type { Clock } from './clock.ts';
 import { type Headers, headersOf, messageOf, senderOf } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
@@ -44,8 +44,7 @@ export class DeadLetterProcess implements Process {
   readonly #registry: ProcessRegistry;
   readonly #events: EventStream;
   readonly #logger: Logger;
-  /** This is not a ThrottledLogger, because there can be many dead letters, and only those that are logged should need log fields. */
-  readonly #throttle: Throttle;
+  readonly #clock: Clock;
   readonly #metrics: ActorMetrics | undefined;
   #count = 0;
 
@@ -54,7 +53,7 @@ export class DeadLetterProcess implements Process {
     this.#events = options.eventStream;
     this.#logger = options.logger;
     this.#metrics = options.metrics;
-    this.#throttle = new Throttle(LOG_INTERVAL_MS, () => options.nodeClock.now(), MAX_LINES);
+    this.#clock = options.nodeClock;
   }
 
   /** Number of dead letters since the system was created. */
@@ -93,13 +92,11 @@ export class DeadLetterProcess implements Process {
     const sender = senderOf(messageOrEnvelope);
     const type = excerpt(messageTypeOf(message));
     this.#metrics?.deadLetter(type);
-    const suppressed = this.#throttle.pass(type);
-    if (suppressed !== undefined) {
-      this.#logger.info(
-        { target: target && excerpt(`${target}`), type, sender: sender && excerpt(`${sender}`), suppressed },
-        'dead letter',
-      );
-    }
+    const limit = { intervalMs: LOG_INTERVAL_MS, maxLines: MAX_LINES, nowMs: this.#clock.now() };
+    limited(this.#logger, 'dead letter', type, limit)?.info(
+      { target: target && excerpt(`${target}`), type, sender: sender && excerpt(`${sender}`) },
+      'dead letter',
+    );
     this.#events.publish(new DeadLetterEvent(target, message, sender, headersOf(messageOrEnvelope)));
   }
 }

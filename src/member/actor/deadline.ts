@@ -63,10 +63,10 @@ class DeadlineContext extends ContextDecorator {
   }
 
   #startTimer(type: string, controller: AbortController | undefined): Timer {
-    const { clock, failureLogger } = this.system;
+    const { clock } = this.system;
     return clock.setTimer(() => {
       const fields = { actor: this.self.toString(), type, deadlineMs: this.#deadlineMs };
-      failureLogger.warn(`${fields.actor} ${type}`, fields, 'actor exceeded its deadline for a message');
+      this.system.limited('actor deadline', `${fields.actor} ${type}`)?.warn(fields, 'actor exceeded its deadline for a message');
       controller?.abort(new ProtogateError('TIMEOUT', `${this.self} did not handle ${type} within ${this.#deadlineMs} ms`));
     }, this.#deadlineMs);
   }

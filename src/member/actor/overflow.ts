@@ -1,5 +1,5 @@
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { Throttle } from '../../common/throttle.ts';
 import type { Clock } from './clock.ts';
 import type { PID } from './pid.ts';
 
@@ -14,13 +14,12 @@ export type FullQueue = 'mailbox' | 'mailbox memory' | 'stash';
 /** Counts and logs the messages that were lost because a mailbox or a stash was full. One per system. */
 export class OverflowReport {
   readonly #logger: Logger;
-  /** This is not a ThrottledLogger, because there can be many lost messages, and only those that are logged should need log fields. */
-  readonly #throttle: Throttle;
+  readonly #clock: Clock;
   #count = 0;
 
   constructor(logger: Logger, clock: Clock) {
     this.#logger = logger;
-    this.#throttle = new Throttle(LOG_INTERVAL_MS, () => clock.now(), MAX_LINES);
+    this.#clock = clock;
   }
 
   /** Number of lost messages since the system was created. */
@@ -31,8 +30,10 @@ export class OverflowReport {
   /** @param limit the number of messages that the queue may have; for `mailbox memory`, the bytes */
   add(actor: PID, queue: FullQueue, limit: number): void {
     this.#count++;
-    const suppressed = this.#throttle.pass(`${queue} ${actor}`);
-    if (suppressed === undefined) return;
-    this.#logger.warn({ actor: actor.toString(), limit, suppressed }, `actor ${queue} is full; messages are lost`);
+    const logLimit = { intervalMs: LOG_INTERVAL_MS, maxLines: MAX_LINES, nowMs: this.#clock.now() };
+    limited(this.#logger, 'overflow', `${queue} ${actor}`, logLimit)?.warn(
+      { actor: actor.toString(), limit },
+      `actor ${queue} is full; messages are lost`,
+    );
   }
 }

@@ -36,10 +36,9 @@ export abstract class Supervisor {
 
   /** Logs a decision and publishes it as a SupervisionEvent. */
   report(failure: Failure, directive: Directive): void {
-    const { failureLogger } = this.system;
     const err = toError(failure.reason);
     const actor = failure.who.toString();
-    failureLogger.error(`${directive} ${actor} ${err.message}`, { actor, err, directive }, 'actor failed');
+    this.system.limited('actor failed', `${directive} ${actor} ${err.message}`)?.error({ actor, err, directive }, 'actor failed');
     this.system.eventStream.publish(new SupervisionEvent(failure.who, failure.reason, directive));
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import { PID } from '../actor/pid.ts';
 import type { ActivationFinder, ClusterDialect, LookupName, LookupResult, PeekResult } from '../dialects/index.ts';
@@ -52,7 +52,6 @@ export class ClientChanged {}
 export class Client implements ActivationFinder {
   readonly silentMembers: SilentMembers;
   readonly #deps: ClientDeps;
-  readonly #logger: ThrottledLogger;
   readonly #pings: MemberPings;
   #finder: ActivationFinder | undefined;
   #lookup: LookupName | undefined;
@@ -67,7 +66,6 @@ export class Client implements ActivationFinder {
   constructor(deps: ClientDeps) {
     const { system, remote, dialect, members, logger, random } = deps;
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(logger);
     logUnreachable(deps, () => 'calls to it fail');
     this.silentMembers = new SilentMembers({ remote, random, logger });
     const { pubSubDelivery: target } = dialect.names;
@@ -183,7 +181,8 @@ export class Client implements ActivationFinder {
       if (this.#finder !== undefined) return;
       this.#problem = toError(error).message;
       // A member that has just started may need some seconds.
-      if (++this.#failures >= MIN_FAILURES) this.#logger.warn('lookup', {}, `cannot call actors yet: ${this.#problem}`);
+      if (++this.#failures >= MIN_FAILURES)
+        limited(this.#deps.logger, 'client lookup')?.warn({}, `cannot call actors yet: ${this.#problem}`);
     }
     system.eventStream.publish(new ClientChanged());
   }

@@ -98,7 +98,7 @@ export function activateHere(deps: ActivationDeps, identity: string, kind: strin
   } catch (error) {
     if (error instanceof ProtogateError && error.code === 'SHED') return { full: true };
     const err = toError(error);
-    system.failureLogger.error(`${kind} ${err.message}`, { kind, identity, err }, 'cannot activate');
+    system.limited('cannot activate', `${kind} ${err.message}`)?.error({ kind, identity, err }, 'cannot activate');
     return { failed: true };
   }
 }

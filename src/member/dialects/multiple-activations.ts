@@ -18,9 +18,9 @@ export class MultipleActivations {
 }
 
 /** Publishes and logs the event. */
-export function reportMultipleActivations({ failureLogger, eventStream }: ActorSystem, event: MultipleActivations): void {
+export function reportMultipleActivations(system: ActorSystem, event: MultipleActivations): void {
   const { identity, kind, stopped, kept } = event;
   const fields = { kind, identity, stopped: String(stopped), ...(kept === undefined ? {} : { kept: String(kept) }) };
-  failureLogger.warn(fields.stopped, fields, 'multiple activations of one identity: stopping one of them');
-  eventStream.publish(event);
+  system.limited('multiple activations', fields.stopped)?.warn(fields, 'multiple activations of one identity: stopping one of them');
+  system.eventStream.publish(event);
 }

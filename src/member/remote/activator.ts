@@ -1,6 +1,6 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import { messageOf, senderOf } from '../actor/envelope.ts';
 import { Terminated, Touch, Touched, Watch } from '../actor/messages.ts';
@@ -33,11 +33,9 @@ export class Activator implements Process {
   readonly #deps: ActivatorDeps;
   readonly #kinds: ReadonlyMap<string, Props>;
   readonly #spawned = new Set<string>();
-  readonly #logger: ThrottledLogger;
 
   constructor(deps: ActivatorDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.system.logger);
     this.#kinds = new Map(Object.entries(deps.kinds));
   }
 
@@ -70,7 +68,10 @@ export class Activator implements Process {
         return new ActorPidResponse(new PID(system.address, id), style.nameExists);
       }
       const err = toError(error);
-      this.#logger.warn(err.message, { kind: excerpt(kind), err }, 'could not spawn an actor for a peer');
+      limited(this.#deps.system.logger, 'remote spawn', err.message)?.warn(
+        { kind: excerpt(kind), err },
+        'could not spawn an actor for a peer',
+      );
       return new ActorPidResponse(undefined, style.failed);
     }
   }

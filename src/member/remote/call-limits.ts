@@ -2,8 +2,8 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { promisify } from 'node:util';
 import { unzip, type ZlibOptions } from 'node:zlib';
 import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import type { Connections } from './connections.ts';
 import { Status, type StreamStatus } from './transport.ts';
 import { UnreadFrames, type UnreadStream } from './unread-frames.ts';
@@ -35,12 +35,12 @@ export class CallLimits {
   readonly #connections: Connections;
   readonly #frames: UnreadFrames;
   readonly #streams = new WeakMap<object, UnreadStream>();
-  readonly #logger: ThrottledLogger;
+  readonly #logger: Logger;
   #decompressing: Promise<unknown> = Promise.resolve();
 
   constructor(connections: Connections, maxBytes: number, logger: Logger) {
     this.#connections = connections;
-    this.#logger = new ThrottledLogger(logger);
+    this.#logger = logger;
     this.#frames = new UnreadFrames(maxBytes, (stream) => {
       const peer = `${stream.session?.socket.remoteAddress}:${stream.session?.socket.remotePort}`;
       this.#warn(peer, `unread frames of all peers exceed ${maxBytes} bytes (maxReceiveBytes; limits.maxReceive)`);
@@ -100,7 +100,7 @@ export class CallLimits {
   }
 
   #warn(peer: string, details: string): void {
-    this.#logger.warn(peer, { peer, details }, 'ended the stream of a peer');
+    limited(this.#logger, 'stream limits', peer)?.warn({ peer, details }, 'ended the stream of a peer');
   }
 }
 

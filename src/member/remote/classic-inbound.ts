@@ -1,5 +1,5 @@
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { type Frame, readBareBatch, readFrame, type WireBatch, type WireTarget } from '../wire/index.ts';
 import type { Delivery } from './delivery.ts';
 import type { InboundStreams } from './inbound.ts';
@@ -25,12 +25,10 @@ export interface ClassicInboundDeps {
  */
 export class ClassicInbound implements InboundStreams {
   readonly #deps: ClassicInboundDeps;
-  readonly #logger: ThrottledLogger;
   #count = 0;
 
   constructor(deps: ClassicInboundDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.logger);
   }
 
   get count(): number {
@@ -65,9 +63,10 @@ export class ClassicInbound implements InboundStreams {
         stats.malformed++;
         if (isConnectRequest(bytes)) {
           const details = 'this port is for Kotlin nodes: C# and Go members need a membership of their own dialect';
-          this.#logger.warn(host, { from }, `ended the stream of a peer: ${details}`);
+          limited(this.#deps.logger, 'kotlin stream', host)?.warn({ from }, `ended the stream of a peer: ${details}`);
           stream.end({ code: Status.FAILED_PRECONDITION, details });
-        } else this.#logger.warn(host, { from, bytes: bytes.length }, 'skipped a frame that cannot be read');
+        } else
+          limited(this.#deps.logger, 'kotlin stream', host)?.warn({ from, bytes: bytes.length }, 'skipped a frame that cannot be read');
       },
       onHalfClose: () => stream.end(),
       onClose: () => {

@@ -1,9 +1,9 @@
 import { headerBytes, MESSAGE_BYTES } from '../../common/byte-budget.ts';
 import { dropLargest } from '../../common/drop-largest.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { limited } from '../../common/limited.ts';
 import type { LogFields, Logger } from '../../common/logger.ts';
 import { ownBytes } from '../../common/own-bytes.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { ActorProcess } from '../actor/actor-process.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import { EncodedMessage, MessageEnvelope } from '../actor/envelope.ts';
@@ -20,9 +20,6 @@ import { isReplyId } from './replies.ts';
 import type { Serialization } from './serialization.ts';
 import type { RemoteStats } from './stats.ts';
 import { UnprovenSender } from './unproven-sender.ts';
-
-/** Maximum number of warnings in 10 s, about all peers together. */
-const MAX_WARNINGS = 100;
 
 export interface DeliveryDeps {
   readonly system: ActorSystem;
@@ -112,7 +109,6 @@ export class Delivery {
   readonly #deps: DeliveryDeps;
   /** Reused for every envelope, so that decoding allocates no objects. */
   readonly #envelope: ReceivedEnvelope = blankEnvelope();
-  readonly #logger: ThrottledLogger;
   readonly #known: Lane = { unfinished: [], turnEnd: 0 };
   readonly #unknown: Lane = { unfinished: [], turnEnd: 0 };
   /** Memory of all waiting frames. */
@@ -126,7 +122,6 @@ export class Delivery {
 
   constructor(deps: DeliveryDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.logger, { maxLines: MAX_WARNINGS });
   }
 
   /**
@@ -387,7 +382,7 @@ export class Delivery {
   }
 
   #warn(peer: string, fields: LogFields, message: string): void {
-    this.#logger.warn(`${peer} ${message}`, { peer, ...fields }, message);
+    limited(this.#deps.logger, 'inbound delivery', `${peer} ${message}`)?.warn({ peer, ...fields }, message);
   }
 }
 

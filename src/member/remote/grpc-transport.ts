@@ -14,9 +14,9 @@ import {
 } from '@grpc/grpc-js';
 import { currentOf, type PemFiles, type Renewable, renewCertificates } from '../../common/certificate.ts';
 import { ProtogateError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { plainSocketOf } from '../../common/plain-socket.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { CallLimits } from './call-limits.ts';
 import { explainFailure, findOwnProblem, refusedHandshake } from './certificate-problems.ts';
 import { Connections } from './connections.ts';
@@ -81,13 +81,13 @@ export class GrpcTransport implements Transport {
   readonly #channelOptions;
   readonly #incoming = new Set<IncomingStream>();
   readonly #limits: CallLimits;
-  readonly #logger: ThrottledLogger;
+  readonly #logger: Logger;
   readonly #connections: Connections;
   #server: Server | undefined;
 
   constructor(options: GrpcTransportOptions = {}, logger: Logger = silentLogger) {
     this.#options = options;
-    this.#logger = new ThrottledLogger(logger, { maxLines: MAX_LINES });
+    this.#logger = logger;
     this.#connections = new Connections({
       maxConnections: options.maxConnections ?? 4096,
       idleTimeoutMs: options.silentConnectionMs ?? 60_000,
@@ -202,7 +202,11 @@ export class GrpcTransport implements Transport {
   #onFailedHandshake(error: Error, socket: TLSSocket): void {
     const reason = refusedHandshake(error, socket);
     const { remoteAddress: peer = 'unknown' } = plainSocketOf(socket);
-    if (reason !== undefined) this.#logger.warn(peer, { peer, reason }, `a TLS handshake has failed: ${reason}`);
+    if (reason !== undefined)
+      limited(this.#logger, 'tls handshake', peer, { maxLines: MAX_LINES })?.warn(
+        { peer, reason },
+        `a TLS handshake has failed: ${reason}`,
+      );
   }
 
   get #tls(): TlsOptions | undefined {

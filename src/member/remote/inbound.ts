@@ -1,5 +1,5 @@
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { until } from '../../common/waiting.ts';
 import { DISCONNECT_REQUEST, encodeConnectResponse, type Frame, readFrame, type WireForm } from '../wire/index.ts';
 import { ClientEndpoint } from './client-endpoint.ts';
@@ -8,9 +8,6 @@ import type { Delivery } from './delivery.ts';
 import type { Caller, KnownPeers } from './known-peers.ts';
 import type { RemoteStats } from './stats.ts';
 import { type IncomingHandlers, type IncomingStream, Status } from './transport.ts';
-
-/** Maximum number of warnings in 10 s, about all peers together. */
-const MAX_WARNINGS = 100;
 
 export interface InboundDeps {
   readonly memberId: string;
@@ -55,12 +52,10 @@ export class Inbound implements InboundStreams {
   readonly #deps: InboundDeps;
   /** Open streams with their callers. The caller is undefined before the handshake. */
   readonly #streams = new Map<IncomingStream, Caller | undefined>();
-  readonly #logger: ThrottledLogger;
   #closing = false;
 
   constructor(deps: InboundDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.logger, { maxLines: MAX_WARNINGS });
   }
 
   get count(): number {
@@ -82,7 +77,7 @@ export class Inbound implements InboundStreams {
     const refuse = (code: number, details: string) => {
       stats.malformed++;
       const peer = caller?.address ?? stream.from;
-      this.#logger.warn(peer, { peer, details }, 'ended the stream of a peer');
+      limited(this.#deps.logger, 'inbound stream', peer)?.warn({ peer, details }, 'ended the stream of a peer');
       stream.end({ code, details });
     };
     const resume = () => stream.resume();

@@ -1,7 +1,7 @@
 import { headerBytes, MESSAGE_BYTES } from '../../common/byte-budget.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
 import { ActorProcess } from '../actor/actor-process.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import { headersOf, memoryOf, messageOf, senderOf } from '../actor/envelope.ts';
@@ -51,13 +51,11 @@ export interface OutboundDeps {
 export class Outbound implements Process {
   readonly #deps: OutboundDeps;
   readonly #urgentTypes = new Set<string>();
-  readonly #logger: ThrottledLogger;
   /** Number of requests and replies that were sent. */
   #requests = 0;
 
   constructor(deps: OutboundDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.system.logger);
   }
 
   markUrgent(typeNames: readonly string[]): void {
@@ -237,7 +235,10 @@ export class Outbound implements Process {
 
   #refuse(target: PID, message: unknown, sender: PID | undefined, reason: ProtogateError): void {
     this.#deps.stats.refused++;
-    this.#logger.warn(reason.code, { peer: excerpt(target.address), err: reason }, 'refused to send a message');
+    limited(this.#deps.system.logger, 'refused to send', reason.code)?.warn(
+      { peer: excerpt(target.address), err: reason },
+      'refused to send a message',
+    );
     this.#deps.system.eventStream.publish(new MessageRefused(target, message, reason));
     this.#deps.system.deadLetters.explain(target, sender, reason);
   }

@@ -1,5 +1,5 @@
 import { excerpt } from '../../common/excerpt.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
+import { limited } from '../../common/limited.ts';
 import { unlessAborted, withTimeLimit } from '../../common/waiting.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import type { Process } from '../actor/process.ts';
@@ -124,7 +124,6 @@ export class Remote {
   readonly #inbound: InboundStreams;
   readonly #outbound: Outbound;
   readonly #incomingWatches: IncomingWatches;
-  readonly #throttled: ThrottledLogger;
   #starting: Promise<void> | undefined;
   #port = 0;
   #stopped = false;
@@ -134,7 +133,6 @@ export class Remote {
     const { logger, nodeClock: clock, eventStream, registry } = system;
     this.#system = system;
     this.#options = options;
-    this.#throttled = new ThrottledLogger(logger);
     const traits = options.peers ?? PLAIN_PEERS;
     this.#traits = traits;
     this.#form = traits.form ?? options.form;
@@ -338,11 +336,11 @@ export class Remote {
   }
 
   /**
-   * Counts an invalid message as malformed and logs `ignored <what>`. `what` is also the key for throttling, so it must be a fixed text.
+   * Counts an invalid message as malformed and logs `ignored <what>`. `what` must be a fixed text, because it is logged once per interval.
    */
   reportMalformed(peer: string, what: string): void {
     this.stats.malformed++;
-    this.#throttled.warn(what, { peer: excerpt(peer) }, `ignored ${what}`);
+    limited(this.#system.logger, 'malformed message', what)?.warn({ peer: excerpt(peer) }, `ignored ${what}`);
   }
 
   /** Disconnects from a member that has left. Watchers are notified immediately, not after failed connection attempts. */

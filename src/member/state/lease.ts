@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { ThrottledLogger } from '../../common/throttled-logger.ts';
 import { withTimeLimit } from '../../common/waiting.ts';
 import { NEW, type Persistence } from './persistence.ts';
 import { nameOf, type StateKey } from './state-key.ts';
@@ -36,7 +36,6 @@ export class Lease {
   readonly #ttlMs: number;
   readonly #now: () => number;
   readonly #value: Uint8Array;
-  readonly #logger: ThrottledLogger;
   #store: Persistence | undefined;
   #version = NEW;
   #validUntilMs = Number.NEGATIVE_INFINITY;
@@ -49,7 +48,6 @@ export class Lease {
     this.#ttlMs = options.ttlMs ?? 10_000;
     this.#now = options.now ?? (() => performance.now());
     this.#value = new TextEncoder().encode(options.owner);
-    this.#logger = new ThrottledLogger(options.logger, { now: this.#now });
   }
 
   get held(): boolean {
@@ -150,7 +148,9 @@ export class Lease {
   }
 
   #warn(thrown: unknown, message: string): void {
-    this.#logger.warn(message, { ...this.#options.key, err: toError(thrown) }, message);
+    const { key, logger } = this.#options;
+    const detail = `${Object.values(key).join('/')} ${message}`;
+    limited(logger, 'lease', detail, { nowMs: this.#now() })?.warn({ ...key, err: toError(thrown) }, message);
   }
 }
 

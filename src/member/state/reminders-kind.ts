@@ -194,19 +194,18 @@ class ReminderGroup implements GrainMethods<typeof Reminders>, GrainHooks {
 
   #repeatLater(reminder: StoredReminder, failures: number, err: Error, ctx: Context): void {
     const { kind, identity, name, dueAt } = reminder;
-    const { failureLogger } = ctx.system;
     const isUnreceived = err instanceof ProtogateError && err.code === 'NO_SUCH_KIND';
     const pauseMs = Math.min(MIN_PAUSE_MS * 2 ** failures, MAX_PAUSE_MS);
     const fields = { kind, identity, name, pauseMs, err };
     // Many attempts, because the members that host the kind can start later than this one.
     if (isUnreceived && pauseMs === MAX_PAUSE_MS && this.#now - dueAt > MAX_UNRECEIVED_MS) {
-      failureLogger.warn(`unreceived ${kind}`, fields, 'a reminder was deleted, because no actor could receive it for 30 days');
+      ctx.system.limited('reminder deleted', kind)?.warn(fields, 'a reminder was deleted, because no actor could receive it for 30 days');
       this.#replace(reminder, undefined, ctx);
       return;
     }
     this.#attempts.set(reminder, { failures: failures + 1, nextAt: this.#now + pauseMs });
     const advice = isUnreceived ? '. Host its kind, with Reminders in the class, or it is deleted 30 days after it was due' : '';
-    failureLogger.warn(`reminder ${kind}`, fields, `a reminder was not handled, and will be sent again${advice}`);
+    ctx.system.limited('reminder not handled', kind)?.warn(fields, `a reminder was not handled, and will be sent again${advice}`);
   }
 
   /** Stores what follows a reminder. If the reminder was replaced meanwhile, the new one stays. */

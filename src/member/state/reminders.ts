@@ -112,11 +112,9 @@ export class Reminders implements ActorPart {
       await this.#callback({ name }, ctx);
     } catch (thrown) {
       const { kind, identity } = this.#init;
-      ctx.system.failureLogger.error(
-        `reminder ${kind}`,
-        { kind, identity, name, err: toError(thrown) },
-        'the callback of a reminder failed',
-      );
+      ctx.system
+        .limited('reminder callback', kind)
+        ?.error({ kind, identity, name, err: toError(thrown) }, 'the callback of a reminder failed');
       // The sender then repeats the reminder.
       throw toGrainError(thrown);
     }

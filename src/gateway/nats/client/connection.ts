@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { JetStreamClient, JetStreamManager, Msg, NatsConnection as NatsSocket, QueuedIterator, Status, Subscription } from 'nats';
 import { ProtogateError, toError } from '../../../common/errors.ts';
+import { type LimitedLogger, limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
 import { unlessAborted, within } from '../../../common/waiting.ts';
 import type { PartStatus } from '../../api/readiness.ts';
 import { Dialer, type DialerOptions } from './dialer.ts';
@@ -65,10 +65,9 @@ const MAX_UNSENT_BYTES = 128 * 1024 ** 2;
  */
 export class NatsConnection {
   readonly #options: NatsConnectionOptions;
+  readonly #name: string;
   readonly #logger: Logger;
-  readonly #throttledLogger: ThrottledLogger;
   readonly #dialer: Dialer;
-  readonly #now: () => number;
   readonly #stop = new AbortController();
   readonly #subscriptions = new Set<ManagedSubscription>();
   readonly #listeners = new Set<(connected: boolean) => void>();
@@ -96,9 +95,8 @@ export class NatsConnection {
    */
   constructor(options: NatsConnectionOptions) {
     this.#options = options;
+    this.#name = options.name;
     this.#logger = options.logger;
-    this.#now = options.now ?? (() => performance.now());
-    this.#throttledLogger = new ThrottledLogger(options.logger, { now: this.#now });
     this.#dialer = new Dialer(options);
     this.#loop = this.#connectLoop();
   }
@@ -187,7 +185,7 @@ export class NatsConnection {
     }
     if (unsentBytes(socket) > MAX_UNSENT_BYTES) {
       this.#dropped++;
-      this.#throttledLogger.warn('slow', { server: socket.getServer() }, 'the NATS server reads too slowly: dropped a message');
+      this.#limited('slow')?.warn({ server: socket.getServer() }, 'the NATS server reads too slowly: dropped a message');
       return 'dropped';
     }
     try {
@@ -195,7 +193,7 @@ export class NatsConnection {
       return 'sent';
     } catch (error) {
       if (natsErrorCode(error) === 'TOO_LARGE') return 'too-large';
-      this.#throttledLogger.error('publish', { subject, err: toError(error) }, `cannot publish: ${toError(error).message}`);
+      this.#limited('publish')?.error({ subject, err: toError(error) }, `cannot publish: ${toError(error).message}`);
       this.#dropped++;
       return 'dropped';
     }
@@ -244,9 +242,9 @@ export class NatsConnection {
     for (let failures = 0; !signal.aborted; failures++) {
       socket ??= await this.#dialer.dial(signal);
       if (socket !== undefined && !signal.aborted) {
-        const sinceMs = this.#now();
+        const sinceMs = performance.now();
         socket = await this.#run(socket);
-        if (this.#now() - sinceMs >= STABLE_MS) failures = 0;
+        if (performance.now() - sinceMs >= STABLE_MS) failures = 0;
       }
       if (socket !== undefined) continue;
       this.#onFailure();
@@ -268,7 +266,7 @@ export class NatsConnection {
     this.#socket = socket;
     this.#liveness = new LivenessProbe(socket, (isAlive) => {
       const change = isAlive ? 'replies again' : 'does not reply: requests wait';
-      this.#throttledLogger.warn(change, { server: socket.getServer() }, `the NATS server ${change}`);
+      this.#limited('change', change)?.warn({ server: socket.getServer() }, `the NATS server ${change}`);
       // Perhaps only this connection is dead, for example because our IP address has changed.
       if (!isAlive) leaving.abort();
     });
@@ -289,7 +287,7 @@ export class NatsConnection {
     if (!this.#stop.signal.aborted) {
       this.#reconnects++;
       const err = reason ? { err: reason } : {};
-      this.#throttledLogger.warn('lost', { server: socket.getServer(), ...err }, 'lost the connection to NATS; reconnecting');
+      this.#limited('lost')?.warn({ server: socket.getServer(), ...err }, 'lost the connection to NATS; reconnecting');
     }
     this.#notify(false);
     await watching;
@@ -336,7 +334,7 @@ export class NatsConnection {
       ...(queue === undefined ? {} : { queue }),
       callback: (error, message) => {
         if (error) {
-          this.#throttledLogger.error('refused', { subject, err: error }, `NATS refuses the subscription to ${subject}: ${error.message}`);
+          this.#limited('subscription')?.error({ subject, err: error }, `NATS refuses the subscription to ${subject}: ${error.message}`);
           subscription.isRefused = true;
           void this.#activateLater(subscription, socket);
           return;
@@ -344,7 +342,7 @@ export class NatsConnection {
         try {
           handler(message);
         } catch (thrown) {
-          this.#throttledLogger.error('handler', { subject, err: toError(thrown) }, `the handler of ${subject} failed`);
+          this.#limited('handler')?.error({ subject, err: toError(thrown) }, `the handler of ${subject} failed`);
         }
       },
     });
@@ -367,7 +365,7 @@ export class NatsConnection {
     void socket.closed().then(() => reports.stop());
     for await (const { type, data, permissionContext } of reports as AsyncIterable<Status>) {
       if (type === 'error') {
-        this.#throttledLogger.error(`server ${data}`, { ...permissionContext }, `NATS reports ${data}`);
+        this.#limited('error', String(data))?.error({ ...permissionContext }, `NATS reports ${data}`);
         if (permissionContext?.operation === 'publish') for (const listener of this.#refusalListeners) listener(permissionContext.subject);
       } else if (type === 'update') this.#dialer.discovered = socket.info?.connect_urls ?? [];
       else if (type === 'ldm') {
@@ -379,5 +377,10 @@ export class NatsConnection {
 
   #notify(connected: boolean): void {
     for (const listener of this.#listeners) listener(connected);
+  }
+
+  /** Several connections can have the same logger. */
+  #limited(event: string, detail?: string): LimitedLogger | undefined {
+    return limited(this.#logger, `nats ${event} ${this.#name}`, detail);
   }
 }

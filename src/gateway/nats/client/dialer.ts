@@ -2,8 +2,8 @@ import { type ConnectionOptions, connect, type NatsConnection as NatsSocket } fr
 // An internal module of the library. Its version is pinned.
 import type { NatsConnectionImpl } from 'nats/lib/nats-base-client/nats.js';
 import { toError } from '../../../common/errors.ts';
+import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
 import { authentication, type NatsServers, type NatsTarget, parseServers, tlsOptions } from './dial-options.ts';
 
 export interface DialerOptions extends NatsTarget {
@@ -12,8 +12,6 @@ export interface DialerOptions extends NatsTarget {
   readonly logger: Logger;
   /** Random numbers for the jitter of the backoff, 0 ≤ x < 1. @default Math.random */
   readonly random?: () => number;
-  /** A monotonic clock in ms. @default performance.now */
-  readonly now?: () => number;
   /** Maximum wait between two attempts. @default 5000 */
   readonly maxBackoffMs?: number;
 }
@@ -24,7 +22,6 @@ const MIN_BACKOFF_MS = 100;
 /** Connects to one of the configured servers, or to another server of their NATS cluster. */
 export class Dialer {
   readonly #options: DialerOptions;
-  readonly #logger: ThrottledLogger;
   readonly #servers: NatsServers;
   /** Other servers of the NATS cluster, reported by the last server. */
   discovered: readonly string[] = [];
@@ -34,7 +31,6 @@ export class Dialer {
   /** @throws ProtogateError CONFIG_INVALID for an invalid url */
   constructor(options: DialerOptions) {
     this.#options = options;
-    this.#logger = new ThrottledLogger(options.logger, options.now && { now: options.now });
     this.#servers = parseServers(options.url);
   }
 
@@ -57,7 +53,10 @@ export class Dialer {
       } catch (thrown) {
         // Log only the message, because TLS errors contain the whole certificate.
         this.lastError = toError(thrown).message;
-        this.#logger.warn(server, { server }, `cannot connect to NATS: ${this.lastError}; retrying`);
+        limited(this.#options.logger, `nats dial ${this.#options.name}`, server)?.warn(
+          { server },
+          `cannot connect to NATS: ${this.lastError}; retrying`,
+        );
       }
     }
     return undefined;

@@ -130,7 +130,7 @@ export class ActivationActor implements VirtualActor, PassivationEntry {
     const err = toError(reason);
     this.#state = err instanceof ProtogateError ? toGrainError(err) : new GrainError('', err.message, { cause: err });
     system.metrics?.actorFailed(kind);
-    system.failureLogger.error(`start ${kind}`, { kind, identity: identityOf(self, kind), err }, 'an activation cannot start');
+    system.limited('activation start', kind)?.error({ kind, identity: identityOf(self, kind), err }, 'an activation cannot start');
     system.nodeClock.setTimer(() => system.root.stop(self), FAILED_MS).unref();
   }
 

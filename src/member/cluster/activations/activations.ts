@@ -1,6 +1,6 @@
 import { heldBytes } from '../../../common/byte-budget.ts';
 import { ProtogateError } from '../../../common/errors.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
+import { limited } from '../../../common/limited.ts';
 import { type ActorSystem, type PID, Props, type Telemetry } from '../../actor/index.ts';
 import { maxNameBytes } from '../../dialects/activation.ts';
 import type { Activation, HostedActivations } from '../../dialects/index.ts';
@@ -45,7 +45,6 @@ export class Activations implements HostedActivations {
   readonly #props: ReadonlyMap<string, Props>;
   /** Idle checks, by kind. Kinds without an idle timeout have no entry. */
   readonly #passivations = new Map<string, Passivation>();
-  readonly #throttledLogger: ThrottledLogger;
   /** Activations that are stopping, by PID id, with the callbacks to run when they have stopped. */
   readonly #stopping = new Map<string, (() => void)[]>();
   /** Number of these callbacks. */
@@ -56,7 +55,6 @@ export class Activations implements HostedActivations {
 
   constructor(deps: ActivationsDeps) {
     this.#deps = deps;
-    this.#throttledLogger = new ThrottledLogger(deps.system.logger);
     this.#byKind = new Map([...deps.kinds.keys()].map((kind) => [kind, new Map()]));
     this.#props = new Map([...deps.kinds].map(([kind, definition]) => [kind, this.#propsOf(kind, definition)]));
   }
@@ -163,7 +161,10 @@ export class Activations implements HostedActivations {
       const byAge = [...this.#passivations.values()].sort((a, b) => a.oldestUse - b.oldestUse);
       if (this.#stopping.size < maxActivations && byAge.some((passivation) => passivation.passivate(before, 1) > 0)) continue;
       const message = `all ${this.#active} virtual actors here are busy: raise limits.activations (library: maxActivations), or add members`;
-      this.#throttledLogger.warn('', { activations: this.#active, stopping: this.#stopping.size }, message);
+      limited(this.#deps.system.logger, 'too many activations')?.warn(
+        { activations: this.#active, stopping: this.#stopping.size },
+        message,
+      );
       throw new ProtogateError('SHED', message);
     }
   }

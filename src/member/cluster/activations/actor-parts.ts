@@ -126,7 +126,7 @@ export class ActorWithParts implements VirtualActor {
 /** Sends an error to the caller, or logs it if the message has no sender. */
 export function replyError(ctx: Context, { kind, identity, cluster }: ClusterInit, error: GrainError): void {
   if (ctx.sender === undefined) {
-    ctx.system.failureLogger.warn(`tell ${kind}`, { kind, identity, err: error }, 'a message without a sender could not be handled');
+    ctx.system.limited('failed tell', kind)?.warn({ kind, identity, err: error }, 'a message without a sender could not be handled');
     return;
   }
   ctx.respond(cluster.dialect.grain.errorReply(error));

@@ -1,6 +1,6 @@
 import { ByteBudget, heldBytes } from '../../../common/byte-budget.ts';
 import { excerpt } from '../../../common/excerpt.ts';
-import { Throttle } from '../../../common/throttle.ts';
+import { limited } from '../../../common/limited.ts';
 import { type Clock, type Context, type PID, Restarting, Stopping, type Timer } from '../../actor/index.ts';
 import { isProven, isSameCaller } from '../../remote/unproven-sender.ts';
 import type { ClusterKind, VirtualActor } from './kind.ts';
@@ -9,8 +9,6 @@ import type { ClusterKind, VirtualActor } from './kind.ts';
 const MAX_REMEMBERED = 10_000;
 /** Maximum memory for the requests of all actors of a kind. Further requests are handled but not remembered. */
 const MAX_BYTES = 64 * 1024 * 1024;
-/** Minimum time between two log lines with the same text, in ms. */
-const LOG_INTERVAL_MS = 10_000;
 
 /** Returns the id of the member at an address, or undefined if there is none. */
 type MemberIdAt = (address: string) => string | undefined;
@@ -20,22 +18,22 @@ export function deduplicating(kind: ClusterKind, memberIdAt: MemberIdAt): Cluste
   const { deduplicationWindowMs: windowMs, passivatesInWindow = false } = kind;
   if (windowMs === undefined) return kind;
   const shared: Shared = {
+    kind: JSON.stringify(kind.names),
     windowMs,
     passivatesInWindow,
     memberIdAt,
     budget: new ByteBudget(MAX_BYTES),
-    throttle: new Throttle(LOG_INTERVAL_MS),
   };
   return { ...kind, create: (init) => new DeduplicatingActor(kind.create(init), shared) };
 }
 
 /** The parts that all actors of a kind share. */
 interface Shared {
+  readonly kind: string;
   readonly windowMs: number;
   readonly passivatesInWindow: boolean;
   readonly memberIdAt: MemberIdAt;
   readonly budget: ByteBudget;
-  readonly throttle: Throttle;
 }
 
 /** The requests that an actor received in one window. */
@@ -86,12 +84,10 @@ class DeduplicatingActor implements VirtualActor {
     if (sender !== undefined && sender.requestId !== 0 && !this.#accepted.has(envelope)) {
       if (!this.#isNew(sender, ctx)) {
         const { requestId } = sender;
-        const suppressed = this.#shared.throttle.pass('duplicate');
-        if (suppressed !== undefined)
-          system.logger.info(
-            { pid: excerpt(`${self}`), sender: excerpt(`${sender}`), requestId, suppressed },
-            'dropped a duplicate request',
-          );
+        limited(system.logger, 'duplicate request', this.#shared.kind)?.info(
+          { pid: excerpt(`${self}`), sender: excerpt(`${sender}`), requestId },
+          'dropped a duplicate request',
+        );
         return;
       }
       this.#accepted.add(envelope);
@@ -100,7 +96,7 @@ class DeduplicatingActor implements VirtualActor {
   }
 
   #isNew(sender: PID, { self, system }: Context): boolean {
-    const { budget, memberIdAt, throttle } = this.#shared;
+    const { budget, kind, memberIdAt } = this.#shared;
     const { clock, logger } = system;
     // The key contains the member id, because a new process at the same address starts its request ids again.
     const memberId = memberIdAt(sender.address);
@@ -111,12 +107,10 @@ class DeduplicatingActor implements VirtualActor {
     if (this.#recent.senders.size >= MAX_REMEMBERED) this.#endWindow(clock);
     const bytes = heldBytes(key);
     if (!budget.reserveFor(memberId !== undefined && isProven(sender), bytes)) {
-      const suppressed = throttle.pass('full');
-      if (suppressed !== undefined)
-        logger.warn(
-          { pid: excerpt(`${self}`), sender: excerpt(`${sender}`), suppressed },
-          'duplicate requests may be handled twice, because too many requests arrive: reduce deduplicationWindowMs',
-        );
+      limited(logger, 'deduplication full', kind)?.warn(
+        { pid: excerpt(`${self}`), sender: excerpt(`${sender}`) },
+        'duplicate requests may be handled twice, because too many requests arrive: reduce deduplicationWindowMs',
+      );
       return true;
     }
     this.#recent.senders.set(key, sender);

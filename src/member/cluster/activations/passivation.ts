@@ -100,13 +100,15 @@ export class Passivation {
   }
 
   #isIdle(entry: PassivationEntry): boolean {
-    const { failureLogger, registry } = this.#system;
+    const { registry } = this.#system;
     if (!registry.isIdle(entry.pid)) return false;
     try {
       return entry.mayPassivate();
     } catch (error) {
       const actor = String(entry.pid);
-      failureLogger.error(actor, { actor, err: toError(error) }, 'mayPassivate failed: the activation keeps running');
+      this.#system
+        .limited('passivation', actor)
+        ?.error({ actor, err: toError(error) }, 'mayPassivate failed: the activation keeps running');
       return false;
     }
   }

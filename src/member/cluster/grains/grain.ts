@@ -376,8 +376,8 @@ class GrainActor implements VirtualActor {
   }
 
   #log(error: Error, what: string): void {
-    const { failureLogger } = this.#init.cluster.system;
-    failureLogger.error(`${this.#name} ${error.message}`, { grain: this.#name, err: error }, what);
+    const { system } = this.#init.cluster;
+    system.limited('grain failed', `${this.#name} ${error.message}`)?.error({ grain: this.#name, err: error }, what);
   }
 }
 

@@ -58,7 +58,7 @@ export class Timers implements ActorPart {
       throw new ProtogateError('BAD_REQUEST', `a timer cannot run after ${ms} ms: use a number above 0 and up to ${MAX_DURATION_MS}`);
     if (this.#hasEnded) return () => {};
     const { cluster, identity, kind, self } = this.#init;
-    const { clock, failureLogger, root } = cluster.system;
+    const { clock, root } = cluster.system;
     /** The actor has not finished with the last tick. */
     let isPending = false;
     let timer: Timer;
@@ -72,7 +72,7 @@ export class Timers implements ActorPart {
       try {
         await callback(ctx);
       } catch (error) {
-        failureLogger.error(`timer ${kind}`, { kind, identity, err: toError(error) }, 'the callback of a timer failed');
+        cluster.system.limited('timer callback', kind)?.error({ kind, identity, err: toError(error) }, 'the callback of a timer failed');
       }
       isPending = false;
     });

@@ -1,6 +1,6 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
+import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
 import { withTimeLimit } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import { Touch } from '../../actor/messages.ts';
@@ -12,7 +12,7 @@ import type { MemberList } from '../members/member-list.ts';
 import { unreachableAddress } from './advertised-address.ts';
 
 /** Minimum time between two log lines about the same unreachable member, in ms. */
-const UNREACHABLE_INTERVAL_MS = 60_000;
+const UNREACHABLE_LIMIT = { intervalMs: 60_000 };
 /** Time limit of a handshake, in ms. */
 const HANDSHAKE_MS = 5000;
 /** Time limit of one reply, in ms. */
@@ -138,10 +138,12 @@ export function logUnreachable(
   { system, members, logger }: Pick<ReachabilityDeps, 'system' | 'members' | 'logger'>,
   consequence: () => string,
 ): void {
-  const throttledLogger = new ThrottledLogger(logger, { intervalMs: UNREACHABLE_INTERVAL_MS });
   system.eventStream.subscribe(EndpointTerminated, ({ address, reason, unreachable }) => {
     // Log only members. Other peers could fill the log with invented addresses.
     if (!unreachable || members.byAddress(address) === undefined) return;
-    throttledLogger.warn(address, { peer: address, reason }, `the member ${address} cannot be reached: ${consequence()}`);
+    limited(logger, 'unreachable member', address, UNREACHABLE_LIMIT)?.warn(
+      { peer: address, reason },
+      `the member ${address} cannot be reached: ${consequence()}`,
+    );
   });
 }

@@ -1,4 +1,5 @@
 import type { Message } from '@bufbuild/protobuf';
+import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
 import {
   type ActorSystem,
@@ -55,7 +56,6 @@ const MISPLACED_MS = 10_000;
 export class Placement implements Process {
   readonly #deps: PlacementDeps;
   #leaving = false;
-  #isMismatchLogged = false;
   /** Activations that run on this member although another member owns their identity, by PID id. */
   readonly #misplaced = new Map<string, { readonly activation: Activation; readonly timer: Timer }>();
   readonly #unsubscribe: () => void;
@@ -228,9 +228,8 @@ export class Placement implements Process {
 
   /** The members use another identity lookup. They wait for a reply that this member cannot give. */
   #logLookupMismatch(typeName: string): void {
-    if (this.#isMismatchLogged) return;
-    this.#isMismatchLogged = true;
+    const { logger, system } = this.#deps;
     const advice = 'the other members use another identity lookup: they cannot create new activations until this member leaves';
-    this.#deps.logger.error({ typeName }, advice);
+    limited(logger, 'lookup mismatch', system.id, { intervalMs: 24 * 60 * 60_000 })?.error({ typeName }, advice);
   }
 }

@@ -1,22 +1,19 @@
+import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
 import { MessageEnvelope } from '../../actor/index.ts';
 import type { PubSubBatch } from '../../dialects/index.ts';
 import { isFrameworkType, type RemoteStats, type Serialization } from '../../remote/index.ts';
-
-/** Maximum number of warnings in 10 s. Callers choose the names of topics. */
-const MAX_WARNINGS = 100;
 
 /** Decodes the messages of a batch for actors in this process. */
 export class BatchReader {
   readonly #serialization: Serialization;
   readonly #stats: RemoteStats;
-  readonly #throttledLogger: ThrottledLogger;
+  readonly #logger: Logger;
 
   constructor(serialization: Serialization, stats: RemoteStats, logger: Logger) {
     this.#serialization = serialization;
     this.#stats = stats;
-    this.#throttledLogger = new ThrottledLogger(logger, { maxLines: MAX_WARNINGS });
+    this.#logger = logger;
   }
 
   /** Returns the messages as mailboxes take them. Skips those that cannot be decoded and those of framework types. */
@@ -40,6 +37,6 @@ export class BatchReader {
   /** Counts a message that a peer should not have sent. Logs at most one line per topic and interval. */
   refuse(topic: string, fields: Readonly<Record<string, unknown>>, message: string): void {
     this.#stats.malformed++;
-    this.#throttledLogger.warn(`${topic} ${message}`, { topic, ...fields }, message);
+    limited(this.#logger, 'published message', `${topic} ${message}`)?.warn({ topic, ...fields }, message);
   }
 }

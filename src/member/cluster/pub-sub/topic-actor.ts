@@ -129,7 +129,7 @@ export class TopicActor implements VirtualActor {
     } catch (error) {
       // The callers activate the topic again. So it never overwrites a list that it could not read. An error reply would crash Go publishers
       // (cluster.md §8).
-      system.failureLogger.error('topic', { topic: this.#topic, err: toError(error) }, 'a topic cannot load its subscribers');
+      system.limited('topic subscribers')?.error({ topic: this.#topic, err: toError(error) }, 'a topic cannot load its subscribers');
       ctx.stop(self);
       return;
     }

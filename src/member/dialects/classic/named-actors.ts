@@ -2,9 +2,9 @@ import { BoundedMap } from '../../../common/bounded-map.ts';
 import { ByteBudget, headerBytes, heldBytes } from '../../../common/byte-budget.ts';
 import type { ProtogateError } from '../../../common/errors.ts';
 import { excerpt } from '../../../common/excerpt.ts';
+import { limited } from '../../../common/limited.ts';
 import { makeRoom } from '../../../common/make-room.ts';
 import { ownBytes } from '../../../common/own-bytes.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
 import {
   type ActorSystem,
   EncodedMessage,
@@ -34,8 +34,6 @@ const DECODED_MESSAGE_BYTES = 8 * 1024;
 const MAX_WATCHERS = 1000;
 /** Maximum memory of the watchers of all actors. */
 const MAX_WATCHER_BYTES = 32 * 1024 * 1024;
-/** Maximum number of warnings in 10 s. Kotlin nodes choose the names in them. */
-const MAX_WARNINGS = 100;
 /** How long an actor on one Kotlin node may take to reply to another Kotlin node, in ms. */
 const RELAY_TIMEOUT_MS = 60_000;
 /** Maximum number and memory of the messages to other Kotlin nodes that have no reply yet. Many actors never reply. */
@@ -77,7 +75,6 @@ interface Watched {
  */
 export class NamedActors implements Process {
   readonly #deps: NamedActorsDeps;
-  readonly #logger: ThrottledLogger;
   /** Messages that wait until their actor is located, by name. */
   readonly #waiting = new Map<string, unknown[]>();
   #waitingBytes = 0;
@@ -89,7 +86,6 @@ export class NamedActors implements Process {
 
   constructor(deps: NamedActorsDeps) {
     this.#deps = deps;
-    this.#logger = new ThrottledLogger(deps.system.logger, { maxLines: MAX_WARNINGS });
     this.#relays = new BoundedMap<number, Relay>({
       ...{ maxEntries: MAX_RELAYS, maxBytes: MAX_RELAY_BYTES },
       sizeOf: (_, { receiver }) => heldBytes(receiver.address, receiver.id),
@@ -107,7 +103,10 @@ export class NamedActors implements Process {
     // Only this node stops virtual actors.
     if (messageOf(messageOrEnvelope) instanceof PoisonPill) return;
     if (this.#waitingBytes > MAX_WAITING_BYTES) {
-      this.#logger.warn('', { actor: excerpt(pid.id) }, 'dropped a message of a Kotlin node: too many bytes wait for virtual actors');
+      limited(this.#deps.system.logger, 'kotlin backlog')?.warn(
+        { actor: excerpt(pid.id) },
+        'dropped a message of a Kotlin node: too many bytes wait for virtual actors',
+      );
       return;
     }
     const waiting = this.#waiting.get(pid.id);
@@ -155,7 +154,10 @@ export class NamedActors implements Process {
     }
     const err = lookupError(found.status, excerpt(identity), excerpt(kind));
     const fields = { actor: excerpt(pid.id), messages: messages.length, err };
-    this.#logger.warn(`${err.code} ${fields.actor}`, fields, 'a Kotlin node called a virtual actor that is not available');
+    limited(this.#deps.system.logger, 'kotlin call', `${err.code} ${fields.actor}`)?.warn(
+      fields,
+      'a Kotlin node called a virtual actor that is not available',
+    );
     for (const message of messages) this.#replyWithError(senderOf(message), err);
   }
 
@@ -187,8 +189,7 @@ export class NamedActors implements Process {
     const key = watcher.toString();
     if (known?.watchers.has(key)) return;
     if (!this.#watcherMemory.reserve(heldBytes(pid.id, key))) {
-      this.#logger.warn(
-        'watchers',
+      limited(this.#deps.system.logger, 'kotlin watchers')?.warn(
         { actor: excerpt(pid.id) },
         'refused a watcher on a Kotlin node: virtual actors have too many watchers',
       );

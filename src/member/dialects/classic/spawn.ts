@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { heldBytes } from '../../../common/byte-budget.ts';
 import { excerpt } from '../../../common/excerpt.ts';
-import { ThrottledLogger } from '../../../common/throttled-logger.ts';
+import { limited } from '../../../common/limited.ts';
 import { within } from '../../../common/waiting.ts';
 import { PID, type Process, type Terminated, TerminatedReason, type Timer, Watch } from '../../actor/index.ts';
 import { ActorPidRequest, ActorPidResponse } from '../../remote/spawn-messages.ts';
@@ -39,7 +39,6 @@ interface SpawnedActor {
 class SpawnLookup implements IdentityLookup {
   readonly processes = new Map<string, Process>();
   readonly #context: IdentityLookupContext;
-  readonly #logger: ThrottledLogger;
   readonly #questions: ActivationQuestions;
   readonly #named: NamedActors;
   /** The actors on Kotlin nodes, by `<kind>/<identity>`. */
@@ -59,7 +58,6 @@ class SpawnLookup implements IdentityLookup {
   constructor(context: IdentityLookupContext) {
     const { activations, canRead, system, trustAsActor } = context;
     this.#context = context;
-    this.#logger = new ThrottledLogger(context.logger);
     this.#questions = new ActivationQuestions(system, readReply, trustAsActor);
     const find = (identity: string, kind: string) => this.find(identity, kind);
     this.#named = new NamedActors({
@@ -182,7 +180,7 @@ class SpawnLookup implements IdentityLookup {
   #checkAddress(node: string, ownAddress: string): void {
     if (ownAddress === node) return;
     const text = `the Kotlin node at ${node} calls itself ${excerpt(ownAddress)}: use the same address in Consul and in Remote.start, otherwise its own calls may get no reply`;
-    this.#logger.warn(node, { peer: node }, text);
+    limited(this.#context.logger, 'kotlin spawn', node)?.warn({ peer: node }, text);
   }
 
   #nodeFor(identity: string, kind: string): string | undefined {
@@ -244,7 +242,7 @@ class SpawnLookup implements IdentityLookup {
     const actors = this.#lost.get(address);
     this.#lost.delete(address);
     const text = `lost the virtual actors on the Kotlin node at ${address} (${actors}): the connection ended, or the node is not listed any more. The next calls create new actors`;
-    this.#logger.warn(`lost ${address}`, { node: address, actors }, text);
+    limited(this.#context.logger, 'kotlin actors lost', address)?.warn({ node: address, actors }, text);
   }
 
   #forget(name: string): void {
