@@ -1,16 +1,14 @@
 // `npm test [-- PATH… --node-option…]`: installs what is missing, then runs the test files under the given paths. Default: all.
 // `npm run test:quick`: only the fast files that start no other program.
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { installChromium, installNpmPackages, prepare } from './prepare.mjs';
 import { runTestFile } from './test/file.mjs';
 import { isSlow, startsBrowser, startsPrograms } from './test/needs.mjs';
 import { Progress } from './test/progress.mjs';
 import { runsAlone, schedule } from './test/schedule.mjs';
+import { withSecondAttempts } from './test/second-attempt.mjs';
 import { root } from './tools.mjs';
-
-/** Folders whose tests use clusters, servers or connections. */
-const LIVE = /^test\/(cli|dashboard|gateway|interop|kit|member\/(cluster|providers|remote)|project|soak)\//;
 
 const options = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
 const paths = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
@@ -44,36 +42,16 @@ const progress = new Progress(files.length);
 const oneAtATime = { minimum: 1, maximum: 1 };
 const shared = files.filter((file) => !runsAlone(file));
 let results = [...(await schedule(files.filter(runsAlone), run, progress, oneAtATime)), ...(await schedule(shared, run, progress))];
-const failed = results.filter((result) => result.failed > 0);
-const repeated = paths.length === 0 ? failed.filter(({ file }) => mayFailOnce(file)) : [];
-if (repeated.length > 0) {
-  console.log(`\nrunning again, one at a time: ${names(repeated)}`);
-  const second = await schedule(
-    repeated.map(({ file }) => file),
-    run,
-    progress,
-    oneAtATime,
-  );
-  results = results.map((result) => second.find(({ file }) => file === result.file) ?? result);
-  console.log(`failed at first: ${names(failed)}`);
+if (paths.length === 0) {
+  results = await withSecondAttempts(results, (failed) => {
+    console.log(`\nrunning again, one at a time: ${failed.map((file) => relative(root, file)).join(', ')}`);
+    return schedule(failed, run, progress, oneAtATime);
+  });
 }
 progress.summary(results);
 if (quick) console.log(`${found.length - files.length} slower files were not run; npm test runs all`);
 if (flags.length > 0 && results.every(({ passed, failed }) => passed + failed === 0)) fail('no test has run: check the name pattern');
 process.exitCode = results.some((result) => result.failed > 0) ? 1 : 0;
-
-/**
- * Tests of clusters, servers and connections share the machine with other work. If a process gets no processor time for seconds, a connection
- * times out, or a cluster evicts a member. This is correct, but the test fails. So such a file fails only if it fails twice. Property tests
- * do not run again, because their inputs differ each time.
- */
-function mayFailOnce(file) {
-  return LIVE.test(relative(root, file)) && !readFileSync(file, 'utf8').includes('fast-check');
-}
-
-function names(results) {
-  return results.map(({ file }) => relative(root, file)).join(', ');
-}
 
 /** Paths are relative to the user's working directory (npm changes it), or to the checkout. */
 function pathOf(argument) {

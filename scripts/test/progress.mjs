@@ -40,6 +40,10 @@ export class Progress {
     const sum = (count) => results.reduce((total, result) => total + count(result), 0);
     const skipped = results.flatMap((result) => result.skipped.map(({ name, reason }) => `- ${nameOf(result.file)}: ${name}: ${reason}`));
     if (skipped.length > 0) this.#print(`\nskipped:\n${skipped.join('\n')}`);
+    const later = results
+      .filter(({ passedLater }) => passedLater)
+      .map(({ file, excuse }) => `- ${nameOf(file)}: ${excuse ?? 'this fails the run. Repair the cause of the first failure'}`);
+    if (later.length > 0) this.#print(`\npassed only at the second attempt:\n${later.join('\n')}`);
     const failed = results.filter((result) => result.failed > 0);
     if (failed.length > 0) this.#print(`\nfailed:\n${failed.map(({ file }) => `- ${nameOf(file)}`).join('\n')}`);
     this.#print(`\n${results.length} files in ${clock(this.#seconds())}, ${clock(sum((result) => result.cpuSeconds))} of processor time`);

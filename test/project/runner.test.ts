@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { after, describe, it, type TestContext } from 'node:test';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 
 const { runTestFile } = await import(join(PACKAGE_FOLDER, 'scripts/test/file.mjs'));
+const { Progress } = await import(join(PACKAGE_FOLDER, 'scripts/test/progress.mjs'));
+const { withSecondAttempts } = await import(join(PACKAGE_FOLDER, 'scripts/test/second-attempt.mjs'));
 
 const FILES = {
   'a test passes': [0, `it('a', () => {});`],
@@ -36,4 +38,35 @@ describe('npm test', () => {
       assert.equal(result.failed, failed, result.report);
     });
   }
+});
+
+describe('a file that fails at its first attempt', () => {
+  const name = 'test/project/layers.test.ts';
+  const resultOf = (failed: number) => ({ file: join(PACKAGE_FOLDER, name), passed: 1 - failed, failed, skipped: [], cpuSeconds: 0 });
+
+  async function summary(context: TestContext, failedAgain: number, excused: Record<string, string>): Promise<string> {
+    const results = await withSecondAttempts([resultOf(1)], async () => [resultOf(failedAgain)], excused);
+    const write = context.mock.method(process.stdout, 'write', () => true);
+    new Progress(1).summary(results);
+    write.mock.restore();
+    return write.mock.calls.map((call) => call.arguments[0]).join('');
+  }
+
+  it('fails the run and is named, although its second attempt passes', async (context) => {
+    const text = await summary(context, 0, {});
+    assert.match(text, /passed only at the second attempt:\n- test\/project\/layers\.test\.ts: this fails the run/);
+    assert.match(text, /0 passed, 1 failed, 0 skipped\n$/);
+  });
+
+  it('passes if the list names it, and the summary shows the reason', async (context) => {
+    const text = await summary(context, 0, { [name]: 'a reason' });
+    assert.match(text, /passed only at the second attempt:\n- test\/project\/layers\.test\.ts: a reason\n/);
+    assert.match(text, /1 passed, 0 failed, 0 skipped\n$/);
+  });
+
+  it('fails the run if it fails again, although the list names it', async (context) => {
+    const text = await summary(context, 1, { [name]: 'a reason' });
+    assert.doesNotMatch(text, /second attempt/);
+    assert.match(text, /0 passed, 1 failed, 0 skipped\n$/);
+  });
 });
