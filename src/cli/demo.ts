@@ -1,7 +1,7 @@
-import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { writeJson } from '../common/output.ts';
 import { stderrLogger } from '../common/stderr-logger.ts';
+import { pause, unlessAborted } from '../common/waiting.ts';
 import { freePort } from '../kit/testkit/index.ts';
 import type { CliContext } from './context.ts';
 import { examplesFor } from './demo/examples.ts';
@@ -20,11 +20,10 @@ export function addDemo(program: Command, context: CliContext): void {
     .addHelpText('after', '\nExample:\n  $ protogate demo')
     .action(async ({ json }: { readonly json?: true }) => {
       const stopped = new AbortController();
-      const untilStopped = new Promise((resolve) => stopped.signal.addEventListener('abort', resolve));
       const removeListener = context.onStopSignal(() => stopped.abort());
       const system = new DemoSystem();
       try {
-        await Promise.race([run(system, context, stopped.signal, json === true), untilStopped]);
+        await unlessAborted(run(system, context, stopped.signal, json === true), stopped.signal);
       } finally {
         await system.stop();
         removeListener();
@@ -77,6 +76,6 @@ async function keepCalling(clusters: readonly DemoCluster[], stopped: AbortSigna
   for (let i = 0; !stopped.aborted; i++) {
     const { caller, home } = pairs[i % pairs.length]!;
     caller.sayHello(offeredName(home), IDENTITIES[i % IDENTITIES.length]!).catch(() => {});
-    await setTimeout(CALL_INTERVAL_MS, undefined, { signal: stopped }).catch(() => {});
+    await pause(CALL_INTERVAL_MS, stopped);
   }
 }

@@ -5,6 +5,7 @@ import { ProtogateError, toError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, stderrLogger } from '../common/stderr-logger.ts';
 import { formatDuration } from '../common/units.ts';
+import { pause, whenAborted } from '../common/waiting.ts';
 import { partsOf } from '../gateway/api/readiness.ts';
 import type { LoadedConfig } from '../gateway/config/index.ts';
 import type { GatewayAddresses, RunningGateway } from '../gateway/contract.ts';
@@ -63,7 +64,7 @@ async function runGateway(loaded: LoadedConfig, logger: Logger, context: CliCont
   try {
     return await Promise.race([
       untilStopped(loaded, logger, context, stop.signal, json),
-      aborted(force.signal).then(() => {
+      whenAborted(force.signal).then(() => {
         logger.warn({}, 'received a second signal: exiting without leaving the clusters');
         return EXIT.failed;
       }),
@@ -94,7 +95,7 @@ async function untilStopped(
   }
   await untilComplete(gateway, context, stop);
   if (!stop.aborted) announce(gateway.addresses, config.http?.tls === undefined ? 'http' : 'https', context, json);
-  await aborted(stop);
+  await whenAborted(stop);
   return drain(gateway, config.limits.drainTimeout, logger);
 }
 
@@ -108,7 +109,7 @@ async function untilComplete(gateway: RunningGateway, { stderr }: CliContext, st
     const withoutTimes = text.replace(/\d+/g, '');
     if (withoutTimes !== printed) stderr.write(`running, but not complete: ${text}\n`);
     printed = withoutTimes;
-    await setTimeout(POLL_MS, undefined, { signal: stop }).catch(() => {});
+    await pause(POLL_MS, stop);
   }
 }
 
@@ -141,11 +142,4 @@ async function drain(gateway: RunningGateway, limitMs: number, logger: Logger): 
   await Promise.race([gateway.close(), setTimeout(CLOSING_MS)]);
   logger.info({}, 'stopped');
   return outcome === 'drained' ? EXIT.done : EXIT.failed;
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../common/errors.ts';
-import { orAborted } from '../common/waiting.ts';
+import { orAborted, pause } from '../common/waiting.ts';
 import type { CliContext } from './context.ts';
 import { printError } from './exit.ts';
 import { terminalWidth } from './table.ts';
@@ -23,7 +22,7 @@ export async function watch(read: () => Promise<string>, check: () => Promise<vo
   stdout.write(isRedrawn ? CLEAR + shown : shown);
   const stop = new AbortController();
   const removeListener = context.onStopSignal(() => stop.abort());
-  while (await sleep(INTERVAL_MS, true, { signal: stop.signal }).catch(() => false)) {
+  while (await pause(INTERVAL_MS, stop.signal)) {
     const text = await orAborted(check().then(read), stop.signal).catch(toError);
     if (stop.signal.aborted) break;
     if (text instanceof Error) {

@@ -1,8 +1,24 @@
+import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { onceAborted } from './once-aborted.ts';
+import { MAX_DURATION_MS } from './units.ts';
 
 /** Pause between two checks of `until`, in ms. */
 const CHECK_MS = 10;
+
+/**
+ * Calls the listener once, when the signal is aborted. Thousands of operations may wait for one signal, but by default Node.js warns about a leak at
+ * the eleventh listener.
+ */
+export function onceAborted(signal: AbortSignal | undefined, listener: (() => void) | { handleEvent(): void }): void {
+  if (signal === undefined) return;
+  setMaxListeners(0, signal);
+  signal.addEventListener('abort', listener, { once: true });
+}
+
+/** Resolves when `signal` is aborted. */
+export async function whenAborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await new Promise<void>((resolve) => onceAborted(signal, () => resolve()));
+}
 
 /**
  * Waits for work that cannot be aborted, at most until `signal` is aborted. The work itself continues.
@@ -77,9 +93,25 @@ export async function until(isDone: () => boolean, limitMs: number): Promise<voi
   while (!isDone() && performance.now() < end) await sleep(CHECK_MS);
 }
 
-/** Resolves after `ms`, or as soon as `signal` is aborted. Never rejects. */
-export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  await sleep(ms, undefined, { signal }).catch(() => {});
+/**
+ * Resolves with true after `ms`, or with false as soon as `signal` is aborted. Never rejects.
+ * @param options `ref`: whether the pause keeps the process running; default: true
+ */
+export function pause(ms: number, signal: AbortSignal | undefined, options?: { readonly ref?: boolean }): Promise<boolean> {
+  return sleep(ms, true, { signal, ref: options?.ref ?? true }).catch(() => false);
+}
+
+/**
+ * Keeps the process running until the work is done. The timers of a cluster do not, so that a program can end without `leave`. Otherwise
+ * Node.js could end the process in the middle of an `await`.
+ */
+export async function keepRunning<T>(work: Promise<T>): Promise<T> {
+  const timer = setInterval(() => {}, MAX_DURATION_MS);
+  try {
+    return await work;
+  } finally {
+    clearInterval(timer);
+  }
 }
 
 /** A promise, and the functions that settle it. `Promise.withResolvers` needs Node.js 22. */

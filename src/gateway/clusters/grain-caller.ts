@@ -1,7 +1,6 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
 import { ProtogateError } from '../../common/errors.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
-import { within } from '../../common/waiting.ts';
+import { onceAborted, within } from '../../common/waiting.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member/actor/index.ts';
 import { addressOf, GrainError, type Member } from '../../member/cluster/index.ts';
 import { type Dialect, type GrainErrorInfo, lookupError, withoutReason } from '../../member/dialects/index.ts';

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../common/errors.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
-import { within } from '../../common/waiting.ts';
+import { onceAborted, within } from '../../common/waiting.ts';
 import {
   type EncodedMessage,
   type Headers,

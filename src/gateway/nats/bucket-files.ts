@@ -1,8 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
+import { onceAborted, pause } from '../../common/waiting.ts';
 import { openBucket } from './client/bucket.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { isDeleted } from './client/delete-marker.ts';
@@ -74,7 +73,7 @@ export class BucketFiles {
           `the bucket ${bucket} cannot be read: ${message}; retrying`,
         );
       }
-      await delay(RETRY_MS, undefined, { signal }).catch(() => {});
+      await pause(RETRY_MS, signal);
     }
   }
 

@@ -1,5 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { InFlight } from '../../common/in-flight.ts';
 import { limited } from '../../common/limited.ts';
 import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
@@ -39,9 +40,8 @@ export class ProgramActor implements VirtualActor {
   /** In the order of arrival. Calls wait only while another one is in flight. */
   #waiting: Set<PendingCall> | undefined;
   /** A call stays in flight after its deadline, until the program has replied or `Program.timeoutMs` has passed. */
-  #inFlight = 0;
-  /** Set when this actor stops. Called after its last call. */
-  #onIdle: (() => void) | undefined;
+  readonly #inFlight = new InFlight();
+  #isStopping = false;
 
   constructor(kind: ProgramKind, init: ClusterInit) {
     this.#kind = kind;
@@ -50,7 +50,7 @@ export class ProgramActor implements VirtualActor {
   }
 
   mayPassivate(): boolean {
-    return this.#inFlight === 0;
+    return this.#inFlight.count === 0;
   }
 
   receive({ message, sender, headers }: Context): void | Promise<void> {
@@ -67,7 +67,7 @@ export class ProgramActor implements VirtualActor {
       const call = program.read(message, this.#init.identity, caller.traced(headers));
       const permit = program.capacity.acquire(this.#init.kind, call, call.bytes);
       const pending: PendingCall = { call, caller, permit, timer: setTimeout(() => this.#expire(pending), call.timeoutMs) };
-      if (isReentrant || this.#inFlight === 0) void this.#run(pending);
+      if (isReentrant || this.#inFlight.count === 0) void this.#run(pending);
       else this.#waiting = (this.#waiting ?? new Set<PendingCall>()).add(pending);
     } catch (error) {
       caller.fail(error);
@@ -83,7 +83,7 @@ export class ProgramActor implements VirtualActor {
 
   /** Runs a call, and then those that wait. Never rejects. */
   async #run(first: PendingCall): Promise<void> {
-    this.#inFlight++;
+    this.#inFlight.begin();
     for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
       try {
         while (!(await this.#attempt(pending)));
@@ -92,7 +92,7 @@ export class ProgramActor implements VirtualActor {
       }
       this.#release(pending);
     }
-    if (--this.#inFlight === 0) this.#onIdle?.();
+    this.#inFlight.end();
   }
 
   /** Returns false if the call must be repeated. */
@@ -137,11 +137,9 @@ export class ProgramActor implements VirtualActor {
 
   /** The next activation of this identity in this process starts after the last call of this one. */
   async #stop(): Promise<void> {
-    if (this.#inFlight > 0)
-      await new Promise<void>((resolve) => {
-        this.#onIdle = resolve;
-        if (this.#hasSuccessor) this.#redirectWaiting();
-      });
+    this.#isStopping = true;
+    if (this.#waiting !== undefined && this.#hasSuccessor) this.#redirectWaiting();
+    await this.#inFlight.idle();
     this.#state?.forget();
   }
 
@@ -150,7 +148,7 @@ export class ProgramActor implements VirtualActor {
    * (cluster.md §5.2), so the program would get these calls twice if they also ran here. Calls without a sender are not sent again.
    */
   get #hasSuccessor(): boolean {
-    if (this.#onIdle === undefined) return false;
+    if (!this.#isStopping) return false;
     const { cluster, identity, kind } = this.#init;
     return !(this.#kind.isDraining() && cluster.joined && cluster.ownerOf(identity, kind) === cluster.address);
   }

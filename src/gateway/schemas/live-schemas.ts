@@ -1,8 +1,9 @@
 import { statSync } from 'node:fs';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
+import { Listeners } from '../../common/listeners.ts';
 import type { Logger } from '../../common/logger.ts';
-import { unlessAborted } from '../../common/waiting.ts';
+import { deferred, unlessAborted } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { ConfigProblem, GatewayConfig } from '../config/index.ts';
 import { compileBucket } from './compile-bucket.ts';
@@ -35,7 +36,7 @@ const LOG_LIMIT = { maxLines: 10 };
  */
 export class LiveSchemas {
   readonly #options: LiveSchemasOptions;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners();
   readonly #timer: NodeJS.Timeout;
   #current: Schemas;
   /** Fingerprint of the files that were compiled last, with or without success. */
@@ -47,15 +48,10 @@ export class LiveSchemas {
   /** Why `#current` does not contain the latest files. */
   #problem: string | undefined;
   #isComplete = false;
-  #complete: () => void = () => {};
-  readonly #whenComplete = new Promise<void>((resolve) => {
-    this.#complete = resolve;
-  });
-  #onFailure: () => void = () => {};
+  readonly #completed = deferred();
+  readonly #failure = deferred();
   /** Resolves when the bucket could not be read, or changed files were refused. */
-  readonly failure = new Promise<void>((resolve) => {
-    this.#onFailure = resolve;
-  });
+  readonly failure = this.#failure.promise;
   #counts = { taken: 0, refused: 0 };
   readonly #stop = new AbortController();
   /** The current compilation with the files of the bucket. */
@@ -97,7 +93,7 @@ export class LiveSchemas {
 
   /** Resolves when `status` is ready. @throws the signal's reason */
   async ready(signal?: AbortSignal): Promise<void> {
-    await unlessAborted(this.#whenComplete, signal);
+    await unlessAborted(this.#completed.promise, signal);
     signal?.throwIfAborted();
   }
 
@@ -108,8 +104,7 @@ export class LiveSchemas {
 
   /** Calls the listener after every change of `current`. @returns a function that removes the listener */
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /** Replaces all files of the bucket. Keys that are not names of schema files are ignored. Resolves when they are in use or refused. */
@@ -189,7 +184,7 @@ export class LiveSchemas {
     this.#logIgnored();
     for (const { key, message } of findConflicts(this.#current))
       limited(this.#options.logger, `schema conflict ${key}`)?.warn({ key }, `${key} does not match the schemas: ${message}`);
-    for (const listener of this.#listeners) listener();
+    this.#listeners.emit();
     if (config.nats?.schemaBucket === undefined || this.#bucket !== undefined) this.#markComplete();
   }
 
@@ -199,13 +194,13 @@ export class LiveSchemas {
 
   #fail(problem: string): void {
     this.#problem = problem;
-    this.#onFailure();
+    this.#failure.resolve();
   }
 
   #markComplete(): void {
     this.#problem = undefined;
     this.#isComplete = true;
-    this.#complete();
+    this.#completed.resolve();
   }
 
   /** Paths, sizes and modification times of all files. Errors of unreadable files are reported when the files are compiled. */

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { pause } from '../../common/waiting.ts';
 
 const POLL_MS = 200;
 
@@ -31,7 +31,7 @@ export class ReorderWindow {
   }
 
   async #closeWhenComplete(signal: AbortSignal): Promise<void> {
-    while (!(await this.#isComplete()) && !signal.aborted) await delay(POLL_MS, undefined, { signal }).catch(() => {});
+    while (!(await this.#isComplete()) && !signal.aborted) await pause(POLL_MS, signal);
     if (signal.aborted) return;
     this.#current = undefined;
     this.#onClose();

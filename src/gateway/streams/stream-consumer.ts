@@ -1,8 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
+import { onceAborted, pause } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import type { ConsumerInfo, JetStreamManager, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
@@ -119,7 +118,7 @@ export class StreamConsumer {
         this.#onFailure(thrown);
         onAttempt();
       }
-      await delay(RETRY_MS, undefined, { signal }).catch(() => {});
+      await pause(RETRY_MS, signal);
     }
   }
 

@@ -1,4 +1,5 @@
 import { type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import { InFlight } from '../../common/in-flight.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
@@ -110,6 +111,8 @@ export class StreamIngestion {
   readonly #batcher = new TurnBatcher<StreamMessage>((message) => this.#onMessage(message), BATCH_SIZE);
   /** Messages in flight, by sequence. */
   readonly #inFlight = new Map<number, Delivery>();
+  /** Counts the entries of `#inFlight`, so that `drain` can wait for them. */
+  readonly #unreleased = new InFlight();
   readonly #scheduler: DeliveryScheduler;
   readonly #handled = new RecentSequences(MAX_HANDLED);
   readonly #acknowledger: Acknowledger;
@@ -129,7 +132,6 @@ export class StreamIngestion {
   #lastDelivery: number | undefined;
   #ackWaitTimer: NodeJS.Timeout | undefined;
   #draining = false;
-  #onIdle: (() => void) | undefined;
 
   constructor(options: StreamIngestionOptions) {
     const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
@@ -183,10 +185,7 @@ export class StreamIngestion {
     this.#batcher.flush();
     this.#reorderWindow.stop();
     for (const delivery of [...this.#inFlight.values()]) if (!delivery.isActive) this.#nak(delivery);
-    const idle = new Promise<void>((resolve) => {
-      this.#onIdle = resolve;
-    });
-    if (this.#inFlight.size > 0) await unlessAborted(idle, signal);
+    await this.#unreleased.idle(signal);
     clearInterval(this.#ackWaitTimer);
     this.#acknowledger.flush();
     await this.#options.connection.flush(signal);
@@ -216,7 +215,10 @@ export class StreamIngestion {
   /** Removes everything stored about the messages of a deleted stream. In the recreated stream, the sequences start at 1 again. */
   #forgetStream(): void {
     this.#releaseWaiting();
-    for (const delivery of this.#inFlight.values()) delivery.isStreamDeleted = true;
+    for (const delivery of this.#inFlight.values()) {
+      delivery.isStreamDeleted = true;
+      this.#unreleased.end();
+    }
     this.#inFlight.clear();
     this.#handled.clear();
     this.#acknowledger.discardPending();
@@ -240,6 +242,7 @@ export class StreamIngestion {
     const attempts = this.#options.lease === undefined ? deliveryCount - 1 : 0;
     const delivery = { message, sequence, attempts, ...NEW_DELIVERY };
     this.#inFlight.set(sequence, delivery);
+    this.#unreleased.begin();
     if (this.#draining) this.#nak(delivery);
     else if (!this.#reorderWindow.isOpen) this.#schedule(delivery);
   }
@@ -398,9 +401,8 @@ export class StreamIngestion {
 
   /** Removes a message that is no longer in flight. The next message with the same key can start then. */
   #release(delivery: Delivery): void {
-    if (!delivery.isStreamDeleted) this.#inFlight.delete(delivery.sequence);
+    if (!delivery.isStreamDeleted && this.#inFlight.delete(delivery.sequence)) this.#unreleased.end();
     this.#scheduler.remove(delivery);
-    if (this.#inFlight.size === 0) this.#onIdle?.();
   }
 
   /** Always true in an unordered stream. */

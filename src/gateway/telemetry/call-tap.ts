@@ -1,3 +1,4 @@
+import { Listeners } from '../../common/listeners.ts';
 import type { AnyCall, GrainCall } from '../api/cluster-client.ts';
 import type { OutcomeCode } from './call-counts.ts';
 
@@ -30,7 +31,7 @@ const MAX_BODY_BYTES = 1024;
 
 /** Shows the calls of a gateway to viewers, while there are any. */
 export class CallTap {
-  readonly #viewers = new Set<(call: TappedCall) => void>();
+  readonly #viewers = new Listeners<[call: TappedCall]>();
 
   /** Whether anybody wants to see the calls. */
   get isOpen(): boolean {
@@ -39,8 +40,7 @@ export class CallTap {
 
   /** Passes each call to the viewer, if the call began after this. The returned function ends it. */
   open(viewer: (call: TappedCall) => void): () => void {
-    this.#viewers.add(viewer);
-    return () => this.#viewers.delete(viewer);
+    return this.#viewers.add(viewer);
   }
 
   /**
@@ -53,7 +53,7 @@ export class CallTap {
   }
 
   show(call: TappedCall): void {
-    for (const viewer of this.#viewers) viewer(call);
+    this.#viewers.emit(call);
   }
 }
 

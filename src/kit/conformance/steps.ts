@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { toError } from '../../common/errors.ts';
 import { parseDuration } from '../../common/units.ts';
-import { within } from '../../common/waiting.ts';
+import { until, within } from '../../common/waiting.ts';
 import { eventually, type PeerEvent } from '../testkit/index.ts';
 import { sendCompressed } from './gzip-call.ts';
 import { harmOfCall, harmOfFrame } from './harm.ts';
@@ -177,7 +177,7 @@ export const STEPS = {
   /** Waits until the tested node has ended the streams that it opened. */
   accepted_ends: step(z.literal(true), async (_, { node }, { within: limit }) => {
     const { accepted } = node.transport;
-    for (let waited = 0; accepted.length > 0 && waited < limit; waited += 10) await sleep(10);
+    await until(() => accepted.length === 0, limit);
     if (accepted.length > 0) throw new Mismatch('the tested node has not ended its stream');
   }),
   /** Starts a command of the program (`interop/README.md`). Without `result` or `error`, it must succeed before the case ends. */
@@ -353,7 +353,7 @@ async function streamOf(context: CaseContext): Promise<KitStream> {
 }
 
 async function acceptedStream({ node, timeoutMs }: CaseContext) {
-  for (let waited = 0; node.transport.accepted.length === 0 && waited < timeoutMs; waited += 10) await sleep(10);
+  await until(() => node.transport.accepted.length > 0, timeoutMs);
   const stream = node.transport.accepted.at(-1);
   if (stream === undefined) throw new Mismatch('the tested node has opened no stream');
   return stream;

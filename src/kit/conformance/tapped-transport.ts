@@ -1,3 +1,4 @@
+import { deferred } from '../../common/waiting.ts';
 import {
   type Connection,
   GrpcTransport,
@@ -84,10 +85,7 @@ export class TappedTransport implements Transport {
     const conn = `${this.#name}->peer#${++this.#calls}`;
     this.#record({ conn, dir: 'open', method: 'Receive' });
     let status: StreamStatus | undefined;
-    let resolveEnded: (status: StreamStatus) => void;
-    const ended = new Promise<StreamStatus>((resolve) => {
-      resolveEnded = resolve;
-    });
+    const { promise: ended, resolve: resolveEnded } = deferred<StreamStatus>();
     const stream = connection.open({
       onFrame: (frame) => {
         this.#receive(conn, 'out', frame, address);

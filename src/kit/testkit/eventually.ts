@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../common/errors.ts';
-import { keepRunning } from '../../common/keep-running.ts';
+import { keepRunning } from '../../common/waiting.ts';
 
 export interface EventuallyOptions {
   /** Maximum time until the condition is true, in ms. Keep it high: a high limit makes only failing tests slower. @default 15000 */

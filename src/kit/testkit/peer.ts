@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { pause } from '../../common/waiting.ts';
 import { ManagedProcess, type ProcessExit } from './process.ts';
 import { inCheckout, isExecutable, programInCheckout } from './programs.ts';
 
@@ -190,9 +190,8 @@ export class Peer {
       if (!this.process.running) this.#onExit();
       else this.process.writeLine(JSON.stringify({ n, op, ...fields }));
     });
-    const timeout = sleep(timeoutMs, undefined, { signal: done.signal }).then(
-      () => this.#calls.get(n)?.reject(new Error(`${this.kind} peer: no reply to ${op} within ${timeoutMs} ms`)),
-      () => {},
+    const timeout = pause(timeoutMs, done.signal).then(
+      (isLate) => isLate && this.#calls.get(n)?.reject(new Error(`${this.kind} peer: no reply to ${op} within ${timeoutMs} ms`)),
     );
     try {
       return (await reply) as T;

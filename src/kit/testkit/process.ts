@@ -2,7 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { within } from '../../common/waiting.ts';
 
 export interface ProcessOptions {
   readonly cwd?: string;
@@ -96,15 +96,8 @@ export class ManagedProcess {
 
   /** Waits for the exit, and sends SIGKILL after `graceMs`. */
   async endsWithin(graceMs: number): Promise<ProcessExit> {
-    const done = new AbortController();
-    const killTimer = sleep(graceMs, undefined, { signal: done.signal }).then(
-      () => this.signal('SIGKILL'),
-      () => {},
-    );
-    const exit = await this.exited;
-    done.abort();
-    await killTimer;
-    return exit;
+    if ((await within(this.exited, graceMs)) === undefined) this.signal('SIGKILL');
+    return this.exited;
   }
 
   #addToLog(line: string): void {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
+import { onceAborted } from '../../common/waiting.ts';
 import type { Clock, Timer } from './clock.ts';
 import { type Headers, messageOf } from './envelope.ts';
 import { DeadLetterResponse, Terminated } from './messages.ts';

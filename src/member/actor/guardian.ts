@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
+import { onceAborted } from '../../common/waiting.ts';
 import type { ActorSystem } from './actor-system.ts';
 import { Terminated } from './messages.ts';
 import type { Parent } from './middleware.ts';

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
+import { pause } from '../../common/waiting.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import { PID } from '../actor/pid.ts';
 import type { ActivationFinder, ClusterDialect, LookupName, LookupResult, PeekResult } from '../dialects/index.ts';
@@ -173,10 +173,9 @@ export class Client implements ActivationFinder {
       logger.info({ lookup, members: members.members.map(addressOf) }, 'connected to the cluster as a client');
     } catch (error) {
       if (signal.aborted) return;
-      void sleep(RETRY_MS, undefined, { signal, ref: false }).then(
-        () => this.#askMembers(signal),
-        () => {},
-      );
+      void pause(RETRY_MS, signal, { ref: false }).then(async (isDue) => {
+        if (isDue) await this.#askMembers(signal);
+      });
       // Until a member replies, the lookup stays as it was before the members changed.
       if (this.#finder !== undefined) return;
       this.#problem = toError(error).message;

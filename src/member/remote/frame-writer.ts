@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { type Deferred, deferred } from '../../common/waiting.ts';
 import type { FrameLimits, OutgoingEnvelope, WireForm } from '../wire/index.ts';
 import { Outbox } from './outbox.ts';
 import type { RemoteStats } from './stats.ts';
@@ -28,7 +29,7 @@ export class FrameWriter {
   #generation = 0;
   #writing = false;
   #flushScheduled = false;
-  #onEmpty: (() => void) | undefined;
+  #flushed: Deferred | undefined;
 
   constructor(options: FrameWriterOptions, stats: RemoteStats) {
     this.#options = options;
@@ -78,16 +79,20 @@ export class FrameWriter {
   /** Removes and returns the waiting messages. */
   drain(): readonly OutgoingEnvelope[] {
     const waiting = this.#outbox.drain();
-    this.#onEmpty?.();
+    this.#resolveFlushed();
     return waiting;
   }
 
   /** Resolves when every waiting message was passed to the network or has failed. */
   flushed(): Promise<void> {
     if (this.#sink === undefined || (this.isEmpty && !this.#writing)) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#onEmpty = resolve;
-    });
+    this.#flushed ??= deferred();
+    return this.#flushed.promise;
+  }
+
+  #resolveFlushed(): void {
+    this.#flushed?.resolve();
+    this.#flushed = undefined;
   }
 
   #scheduleFlush(urgent: boolean): void {
@@ -108,8 +113,7 @@ export class FrameWriter {
   #flush(): void {
     if (this.#writing || this.#sink === undefined) return;
     if (this.isEmpty) {
-      this.#onEmpty?.();
-      this.#onEmpty = undefined;
+      this.#resolveFlushed();
       return;
     }
     const { frame, count } = this.#outbox.nextFrame(this.#form, this.#options.frame);

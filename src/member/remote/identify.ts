@@ -1,6 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { onceAborted } from '../../common/once-aborted.ts';
-import { orAborted } from '../../common/waiting.ts';
+import { onceAborted, orAborted } from '../../common/waiting.ts';
 import { type ConnectResponse, EMPTY, encodeConnectRequest, type Frame, readClassicConnectResponse, readFrame } from '../wire/index.ts';
 import type { OutgoingStream, Transport } from './transport.ts';
 

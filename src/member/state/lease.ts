@@ -1,8 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { withTimeLimit } from '../../common/waiting.ts';
+import { pause, withTimeLimit } from '../../common/waiting.ts';
 import { NEW, type Persistence } from './persistence.ts';
 import { nameOf, type StateKey } from './state-key.ts';
 
@@ -70,7 +69,7 @@ export class Lease {
       } catch (thrown) {
         if (!signal.aborted && !isConflict(thrown)) this.#warn(thrown, 'the lease cannot be read; retrying');
       }
-      if (this.#renewal === undefined) await delay(this.#ttlMs / 10, undefined, { signal }).catch(() => {});
+      if (this.#renewal === undefined) await pause(this.#ttlMs / 10, signal);
     }
     return this.#lost.signal;
   }
@@ -103,7 +102,7 @@ export class Lease {
   /** Runs until the lease is lost or released. */
   async #renewLoop(store: Persistence, signal: AbortSignal): Promise<void> {
     while (this.held && !signal.aborted) {
-      await delay(this.#ttlMs / 5, undefined, { signal }).catch(() => {});
+      await pause(this.#ttlMs / 5, signal);
       if (signal.aborted || !this.held) break;
       // The renewal must fail before the lease ends, even if the server does not reply.
       const limitMs = Math.max(1, Math.ceil(this.#validUntilMs - this.#now()));

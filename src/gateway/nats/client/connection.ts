@@ -1,9 +1,9 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { JetStreamClient, JetStreamManager, Msg, NatsConnection as NatsSocket, QueuedIterator, Status, Subscription } from 'nats';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { type LimitedLogger, limited } from '../../../common/limited.ts';
+import { Listeners } from '../../../common/listeners.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { unlessAborted, within } from '../../../common/waiting.ts';
+import { deferred, pause, unlessAborted, within } from '../../../common/waiting.ts';
 import type { PartStatus } from '../../api/readiness.ts';
 import { Dialer, type DialerOptions } from './dialer.ts';
 import { natsErrorCode } from './errors.ts';
@@ -70,8 +70,8 @@ export class NatsConnection {
   readonly #dialer: Dialer;
   readonly #stop = new AbortController();
   readonly #subscriptions = new Set<ManagedSubscription>();
-  readonly #listeners = new Set<(connected: boolean) => void>();
-  readonly #refusalListeners = new Set<(subject: string) => void>();
+  readonly #listeners = new Listeners<[connected: boolean]>();
+  readonly #refusalListeners = new Listeners<[subject: string]>();
   readonly #loop: Promise<void>;
   #socket: NatsSocket | undefined;
   /** Checks whether the server of `#socket` still replies. */
@@ -82,11 +82,9 @@ export class NatsConnection {
   #retired: Promise<unknown> = Promise.resolve();
   #dropped = 0;
   #reconnects = 0;
-  #onFailure = (): void => {};
+  readonly #failure = deferred();
   /** Resolves when an attempt to connect has failed. */
-  readonly failure = new Promise<void>((resolve) => {
-    this.#onFailure = resolve;
-  });
+  readonly failure = this.#failure.promise;
 
   /**
    * Starts to connect in the background.
@@ -150,8 +148,7 @@ export class NatsConnection {
 
   /** Calls the listener when `connected` or `client` changes. Returns a function that removes the listener. */
   onChange(listener: (connected: boolean) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /**
@@ -159,19 +156,16 @@ export class NatsConnection {
    * Returns a function that removes the listener.
    */
   onPublishRefused(listener: (subject: string) => void): () => void {
-    this.#refusalListeners.add(listener);
-    return () => this.#refusalListeners.delete(listener);
+    return this.#refusalListeners.add(listener);
   }
 
   /** Resolves when connected. Rejects if the signal is aborted or `close` is called before. */
   async ready(signal?: AbortSignal): Promise<void> {
     const ended = signal ? AbortSignal.any([signal, this.#stop.signal]) : this.#stop.signal;
-    let removeListener = (): void => {};
-    const connected = new Promise<void>((resolve) => {
-      removeListener = this.onChange((isConnected) => isConnected && resolve());
-      if (this.connected) resolve();
-    });
-    await unlessAborted(connected, ended);
+    const connected = deferred();
+    const removeListener = this.onChange((isConnected) => isConnected && connected.resolve());
+    if (this.connected) connected.resolve();
+    await unlessAborted(connected.promise, ended);
     removeListener();
     if (!this.connected) ended.throwIfAborted();
   }
@@ -247,7 +241,7 @@ export class NatsConnection {
         if (performance.now() - sinceMs >= STABLE_MS) failures = 0;
       }
       if (socket !== undefined) continue;
-      this.#onFailure();
+      this.#failure.resolve();
       await this.#backoff(failures);
     }
     await socket?.close();
@@ -311,7 +305,7 @@ export class NatsConnection {
 
   async #backoff(failures: number): Promise<void> {
     const { ref = true } = this.#options;
-    await delay(this.#dialer.backoffMs(failures), undefined, { signal: this.#stop.signal, ref }).catch(() => {});
+    await pause(this.#dialer.backoffMs(failures), this.#stop.signal, { ref });
   }
 
   /** Closes a replaced connection. Messages that the server has already sent are handled first. */
@@ -320,7 +314,7 @@ export class NatsConnection {
     // A server that does not reply must not keep the connection open.
     const atMost = (work: Promise<unknown>) => within(work, RETIRE_DELAY_MS, signal).catch(() => {});
     await atMost(Promise.allSettled(subscriptions.map((subscription) => subscription.drain())));
-    await delay(RETIRE_DELAY_MS, undefined, { signal }).catch(() => {});
+    await pause(RETIRE_DELAY_MS, signal);
     await atMost(socket.drain());
     await socket.close();
   }
@@ -350,7 +344,7 @@ export class NatsConnection {
 
   /** Tries a refused subscription again. It stays refused until the server has accepted it. */
   async #activateLater(subscription: ManagedSubscription, socket: NatsSocket): Promise<void> {
-    await delay(REFUSED_RETRY_MS, undefined, { signal: this.#stop.signal }).catch(() => {});
+    await pause(REFUSED_RETRY_MS, this.#stop.signal);
     if (!this.#subscriptions.has(subscription) || socket !== this.#socket || socket.isClosed()) return;
     this.#activate(subscription, socket);
     subscription.isRefused = true;
@@ -366,7 +360,7 @@ export class NatsConnection {
     for await (const { type, data, permissionContext } of reports as AsyncIterable<Status>) {
       if (type === 'error') {
         this.#limited('error', String(data))?.error({ ...permissionContext }, `NATS reports ${data}`);
-        if (permissionContext?.operation === 'publish') for (const listener of this.#refusalListeners) listener(permissionContext.subject);
+        if (permissionContext?.operation === 'publish') this.#refusalListeners.emit(permissionContext.subject);
       } else if (type === 'update') this.#dialer.discovered = socket.info?.connect_urls ?? [];
       else if (type === 'ldm') {
         this.#logger.info({ server: data }, 'the NATS server announced its shutdown; connecting to another one');
@@ -376,7 +370,7 @@ export class NatsConnection {
   }
 
   #notify(connected: boolean): void {
-    for (const listener of this.#listeners) listener(connected);
+    this.#listeners.emit(connected);
   }
 
   /** Several connections can have the same logger. */

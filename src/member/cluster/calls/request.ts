@@ -1,7 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../common/errors.ts';
-import { onceAborted } from '../../../common/once-aborted.ts';
-import { within } from '../../../common/waiting.ts';
+import { onceAborted, pause, within } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Timer } from '../../actor/clock.ts';
 import { type Headers, headersError, MessageEnvelope, messageOf } from '../../actor/envelope.ts';
@@ -274,7 +272,7 @@ export class ClusterRequests {
     signal?.throwIfAborted();
     const pauseMs = Math.min(BACKOFF_MS * ++request.retries, MAX_BACKOFF_MS);
     if (pauseMs >= this.#leftMs(request)) throw notActivated(request);
-    await sleep(pauseMs, undefined, signal === undefined ? {} : { signal }).catch(() => signal?.throwIfAborted());
+    if (!(await pause(pauseMs, signal))) signal?.throwIfAborted();
     this.#retries++;
   }
 

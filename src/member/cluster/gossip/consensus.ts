@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { onceAborted } from '../../../common/once-aborted.ts';
+import { onceAborted } from '../../../common/waiting.ts';
 import { type ClusterTopology, EMPTY_TOPOLOGY } from '../members/topology.ts';
 
 /** Published on the event stream each time all members agree on the member list. */

@@ -1,4 +1,5 @@
 import { type DescMessage, type Message, toBinary } from '@bufbuild/protobuf';
+import { Listeners } from '../../../common/listeners.ts';
 import { until } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import { MessageEnvelope, messageOf, senderOf } from '../../actor/envelope.ts';
@@ -81,7 +82,7 @@ export class Gossip implements Process, GossipBoard {
   readonly #deps: GossipDeps;
   readonly #store: GossipStore;
   readonly #schemas: ReadonlyMap<string, DescMessage>;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners();
   /** Members that have gossiped to this one, by address. */
   readonly #replyCounts = new Map<string, ReplyCount>();
   /** Addresses of nodes that have replied to gossip. */
@@ -190,8 +191,7 @@ export class Gossip implements Process, GossipBoard {
   }
 
   onNews(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.add(listener);
   }
 
   /**
@@ -241,7 +241,7 @@ export class Gossip implements Process, GossipBoard {
     const { news, refused } = this.#store.merge(state, sender.id, (id) => this.#byId(id) !== undefined);
     if (refused > 0) this.#deps.reportMalformed(addressOf(sender), 'gossip with impossible numbers, too many keys or too large values');
     for (const update of news) this.#onUpdate(update, sender);
-    if (news.length > 0) for (const listener of this.#listeners) listener();
+    if (news.length > 0) this.#listeners.emit();
   }
 
   #onUpdate({ memberId, key, value }: GossipUpdate, sender: Member): void {

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { orAborted } from '../../../common/waiting.ts';
+import { type Deferred, deferred, orAborted } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Member } from './member.ts';
 import type { MemberList } from './member-list.ts';
@@ -21,8 +21,7 @@ export class Registration {
   readonly #deps: RegistrationDeps;
   #delay: string | undefined;
   #obstacle: string | undefined;
-  #resolve = (): void => {};
-  #reject = (_reason: unknown): void => {};
+  #completed: Deferred | undefined;
 
   constructor(deps: RegistrationDeps) {
     this.#deps = deps;
@@ -49,11 +48,8 @@ export class Registration {
    * @throws the error of the provider, the reason given to `abort`, or the signal's reason
    */
   async register(start: Omit<ProviderStart, Events>, signal: AbortSignal | undefined): Promise<void> {
-    const completed = new Promise<void>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    const registered = orAborted(completed, signal);
+    this.#completed = deferred();
+    const registered = orAborted(this.#completed.promise, signal);
     // `registered` may reject while `startMember` is still pending.
     registered.catch(() => {});
     await this.#deps.provider.startMember(this.#withEvents(start), signal);
@@ -70,7 +66,7 @@ export class Registration {
 
   /** Ends `register` if it still waits. */
   abort(reason: unknown): void {
-    this.#reject(reason);
+    this.#completed?.reject(reason);
   }
 
   /** See `ClusterProvider.isReliable`. Reads the list first, because a watch does not show that its server is frozen. */
@@ -109,7 +105,7 @@ export class Registration {
     this.#delay = undefined;
     this.#obstacle = obstacle;
     members.update(listed);
-    if (this.isComplete) this.#resolve();
+    if (this.isComplete) this.#completed?.resolve();
     // Those who wait until this member can call actors check it after each change of the topology.
     if (obstacle !== undefined && topology === members.topology)
       system.eventStream.publish(new ClusterTopology(topology.hash, topology.members, [], []));

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
+import { pause } from '../../../common/waiting.ts';
 import type { EncodedMessage } from '../../actor/index.ts';
 
 /**
@@ -152,7 +152,7 @@ export class BatchingProducer {
         const error = toError(thrown);
         const decision = this.#closed.signal.aborted ? 'failBatchAndStop' : await this.#decide(error, attempt, batch.length);
         if (typeof decision === 'object') {
-          await sleep(decision.retryAfterMs, undefined, { signal: this.#closed.signal }).catch(() => {});
+          await pause(decision.retryAfterMs, this.#closed.signal);
           continue;
         }
         for (const { reject } of batch) reject(error);

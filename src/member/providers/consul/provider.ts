@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { onceAborted } from '../../../common/once-aborted.ts';
-import { orAborted } from '../../../common/waiting.ts';
+import { onceAborted, orAborted, pause } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, ProviderStart } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/dialect.ts';
@@ -171,7 +170,7 @@ export class ConsulProvider implements ClusterProvider {
         return;
       } catch (error) {
         this.#logger.debug({ err: error }, 'cannot check our registration');
-        await sleep(backoffMs(failures, this.#settings.random), undefined, { signal: this.#ended.signal }).catch(() => {});
+        await pause(backoffMs(failures, this.#settings.random), this.#ended.signal);
       }
     }
   }
@@ -244,7 +243,7 @@ export class ConsulProvider implements ClusterProvider {
       (isConsul ? this.#registeringOutage : this.#examiningOutage).failed(reason);
       start.onRetry?.(reason.message);
       const pauseMs = backoffMs(failures, this.#settings.random);
-      await sleep(isConsul ? pauseMs : Math.min(pauseMs, MAX_EXAMINE_PAUSE_MS), undefined, { signal }).catch(() => {});
+      await pause(isConsul ? pauseMs : Math.min(pauseMs, MAX_EXAMINE_PAUSE_MS), signal);
     }
     if (!signal.aborted) return;
     throw new ProtogateError('PROVIDER_FAILED', `Consul at ${this.#agent.url}: the start was aborted: ${reason.message}`, {
@@ -443,7 +442,7 @@ export class ConsulProvider implements ClusterProvider {
           this.#logger.warn({ err: failure, serviceId: id }, 'could not deregister; the registration expires with its TTL');
           return;
         }
-        await sleep(backoffMs(attempt, this.#settings.random), undefined, { signal: this.#closed.signal }).catch(() => {});
+        await pause(backoffMs(attempt, this.#settings.random), this.#closed.signal);
       }
     }
   }

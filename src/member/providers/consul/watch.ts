@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../../common/errors.ts';
+import { pause } from '../../../common/waiting.ts';
 import { backoffMs } from '../backoff.ts';
 import type { ConsulAgent } from './agent.ts';
 import type { HealthEntry } from './entries.ts';
@@ -56,6 +56,6 @@ export async function watchService(
       handlers.onUnreliable(toError(error));
       next = performance.now() + backoffMs(failures++, random);
     }
-    await sleep(Math.max(0, next - performance.now()), undefined, { signal }).catch(() => {});
+    await pause(Math.max(0, next - performance.now()), signal);
   }
 }

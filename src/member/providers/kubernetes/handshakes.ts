@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../../common/logger.ts';
-import { withTimeLimit } from '../../../common/waiting.ts';
+import { pause, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { Identify, NodeIdentity } from '../../cluster/members/provider.ts';
 import type { PodMember } from './listing.ts';
@@ -105,10 +104,9 @@ export class Handshakes {
     onChange();
     const hasWitness = others.length === 0 || replies.some((reply) => reply !== undefined);
     if (!entry.isBlocked && own !== undefined && hasWitness) return;
-    void sleep(entry.isBlocked ? recheckMs : RETRY_MS, undefined, { signal }).then(
-      () => this.#ask(entry, hasWitness ? witnesses : Math.min(witnesses + 1, MAX_WITNESSES)),
-      () => {},
-    );
+    void pause(entry.isBlocked ? recheckMs : RETRY_MS, signal).then(async (isDue) => {
+      if (isDue) await this.#ask(entry, hasWitness ? witnesses : Math.min(witnesses + 1, MAX_WITNESSES));
+    });
   }
 
   /** The members that have been ready for the longest time come first. A member that has restarted knows of no earlier block. */

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { type Deferred, deferred, pause } from '../../../common/waiting.ts';
 import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
 import type { Pod } from './pod.ts';
@@ -28,7 +28,7 @@ export class PodWatch {
   readonly #ended: Promise<void>;
   /** Aborts the current list, watch or pause. */
   #round = new AbortController();
-  #nextList: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
+  #nextList: Deferred | undefined;
   #isCurrent = false;
   #isClosed = false;
 
@@ -48,13 +48,7 @@ export class PodWatch {
     if (this.#isClosed) return Promise.resolve();
     this.#isCurrent = false;
     this.#round.abort();
-    if (this.#nextList === undefined) {
-      let resolve = (): void => {};
-      const promise = new Promise<void>((resolved) => {
-        resolve = resolved;
-      });
-      this.#nextList = { promise, resolve };
-    }
+    this.#nextList ??= deferred();
     return this.#nextList.promise;
   }
 
@@ -84,7 +78,7 @@ export class PodWatch {
       const isShort = performance.now() - startedMs < MIN_WATCH_MS;
       // A slow failure has already taken its time. A longer pause would delay the list after an outage.
       if (!isShort) failures = 0;
-      if (isShort || hasFailed) await sleep(backoffMs(failures++, Math.random), undefined, { signal }).catch(() => {});
+      if (isShort || hasFailed) await pause(backoffMs(failures++, Math.random), signal);
     }
   }
 

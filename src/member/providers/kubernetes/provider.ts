@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { orAborted, within, withTimeLimit } from '../../../common/waiting.ts';
+import { deferred, orAborted, pause, within, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
@@ -39,7 +38,7 @@ export class KubernetesProvider implements ClusterProvider {
   #hasList = false;
   /** The last arguments of `onMembers`, as JSON. */
   #published: string | undefined;
-  #onPublished = (): void => {};
+  readonly #firstPublished = deferred();
   #deregistration: Promise<void> | undefined;
 
   constructor(settings: KubernetesSettings, context: ProviderContext & { readonly dialect: ClusterDialect }) {
@@ -129,7 +128,7 @@ export class KubernetesProvider implements ClusterProvider {
         const isConflict = reason instanceof KubernetesFailure && reason.statusCode === 409;
         if (!isConflict) outage.failed(reason);
         onRetry?.(reason.message);
-        await sleep(backoffMs(failures, Math.random), undefined, { signal }).catch(() => {});
+        await pause(backoffMs(failures, Math.random), signal);
       }
     }
     throw abortedStart(reason);
@@ -156,9 +155,6 @@ export class KubernetesProvider implements ClusterProvider {
 
   /** Resolves after the first list was published. */
   async #watchPods(api: PodApi, start: ClientStart, signal: AbortSignal): Promise<void> {
-    const published = new Promise<void>((resolve) => {
-      this.#onPublished = resolve;
-    });
     let reason = new Error('the pods were not listed yet');
     if (signal.aborted) throw abortedStart(reason);
     this.#watch = new PodWatch({
@@ -169,7 +165,7 @@ export class KubernetesProvider implements ClusterProvider {
         if (this.#published === undefined) start.onRetry?.(error.message);
       },
     });
-    await orAborted(published, signal).catch(() => {
+    await orAborted(this.#firstPublished.promise, signal).catch(() => {
       throw abortedStart(reason);
     });
     if (this.#others.members.length === 0) await this.#explainEmptyList(api, start, signal);
@@ -221,7 +217,7 @@ export class KubernetesProvider implements ClusterProvider {
     this.#published = summary;
     if (obstacle !== undefined) this.#logger.info({}, `registered, but hosts no actors yet: ${obstacle}`);
     onMembers(members, obstacle);
-    this.#onPublished();
+    this.#firstPublished.resolve();
   }
 
   /** Retries for at most `requestTimeoutMs`, because a drain has a time limit. */
@@ -234,7 +230,7 @@ export class KubernetesProvider implements ClusterProvider {
         const err = await ownPod.deregister(signal).catch(toError);
         // 404: the pod was deleted.
         if (err === undefined || (err instanceof KubernetesFailure && err.statusCode === 404)) return;
-        await sleep(backoffMs(failures, Math.random), undefined, { signal }).catch(() => {});
+        await pause(backoffMs(failures, Math.random), signal);
         if (!signal.aborted && (err as ProtogateError).retryable) continue;
         const text = 'could not remove the labels; the members remove this one when its container ends';
         return this.#logger.warn({ err, pod: ownPod.name }, text);

@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { withTimeLimit } from '../../../common/waiting.ts';
+import { pause, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, isClientId, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/members/provider.ts';
 import { TOPIC_KIND } from '../../dialects/index.ts';
@@ -118,8 +117,7 @@ export class FixedProvider implements ClusterProvider {
     if (this.#isStarted) throw new ProtogateError('STOPPED', 'a static provider can start only one member, and only once');
     this.#isStarted = true;
     const stopSignal = signal ? AbortSignal.any([this.#closed.signal, signal]) : this.#closed.signal;
-    while (!stopSignal.aborted && !(await this.#examineOthers(start, stopSignal)))
-      await sleep(this.#settings.refreshMs, undefined, { signal: stopSignal }).catch(() => {});
+    while (!stopSignal.aborted && !(await this.#examineOthers(start, stopSignal))) await pause(this.#settings.refreshMs, stopSignal);
     if (stopSignal.aborted)
       throw new ProtogateError('PROVIDER_FAILED', 'the start of the static provider was aborted', { cause: stopSignal.reason });
     this.#start = start;
@@ -164,7 +162,7 @@ export class FixedProvider implements ClusterProvider {
   async #poll(self: Member): Promise<void> {
     const { signal } = this.#closed;
     while (!signal.aborted) {
-      await sleep(this.#settings.refreshMs, undefined, { signal, ref: false }).catch(() => {});
+      await pause(this.#settings.refreshMs, signal, { ref: false });
       await this.#probeAll(self, signal);
       this.#publish();
     }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Message } from '@bufbuild/protobuf';
+import { pause } from '../../../../common/waiting.ts';
 import { type ActorSystem, PID } from '../../../actor/index.ts';
 import { memberAddress } from '../../../hashing/member.ts';
 import type { HostedActivations, Topology } from '../../identity-lookup.ts';
@@ -29,7 +29,7 @@ export async function pushHandovers(
         return;
       } catch (error) {
         if ((error as { code?: string }).code === 'STOPPED') return;
-        await sleep(UNREACHABLE_MS, undefined, { signal, ref: false }).catch(() => {});
+        await pause(UNREACHABLE_MS, signal, { ref: false });
       }
     }
   };
