@@ -13,6 +13,7 @@ import { addressOf, asListed, hostAndPortOf, listedIdOf, type Member } from '../
 import type { MemberList } from '../members/member-list.ts';
 import type { Standing } from '../members/provider.ts';
 import type { ClusterTopology } from '../members/topology.ts';
+import { Blocks } from './blocks.ts';
 import { type GossipDelta, GossipStore, type GossipUpdate } from './gossip-state.ts';
 import { neighborsOf } from './neighbors.ts';
 
@@ -23,23 +24,8 @@ import { neighborsOf } from './neighbors.ts';
 const MAX_GOSSIPED_LIST = 10;
 /** Members gossip a heartbeat in each interval. So a member without news for this long, in ms, has probably ended, or nobody can reach it. */
 const NEWS_MS = 10_000;
-/** A member may be missing from its own list for this long, in ms. A Go member that has just joined may wait 5 s for its next list. */
-const MISSING_MS = 10_000;
-/** If another member sends this many replies but no gossip of its own, it has probably blocked this member. */
-const MIN_REPLIES = 100;
 /** Time limit of a reply to gossip, in ms. Members reply immediately unless they or the network are busy. */
 const REPLY_TIMEOUT_MS = 5000;
-
-/**
- * Counts the replies that a member sends between two gossip messages of its own. The normal number depends on its gossip interval and the
- * cluster size.
- */
-interface ReplyCount {
-  /** Replies since its last gossip message. */
-  replies: number;
-  /** The highest value of `replies` so far. */
-  readonly maxReplies: number;
-}
 
 /** News about a member, from gossip. */
 export interface MemberNews {
@@ -83,16 +69,13 @@ export class Gossip implements Process, GossipBoard {
   readonly #store: GossipStore;
   readonly #schemas: ReadonlyMap<string, DescMessage>;
   readonly #listeners = new Listeners();
-  /** Members that have gossiped to this one, by address. */
-  readonly #replyCounts = new Map<string, ReplyCount>();
+  readonly #blocks: Blocks;
   /** Addresses of nodes that have replied to gossip. */
   readonly #repliers = new Set<string>();
   /** When the last news of a member arrived, directly or through others, by id. */
   readonly #lastNews = new Map<string, number>();
   /** From the last topology of each member: the hash of its list, and which listed members it has blocked. */
   readonly #topologies = new Map<string, Pick<GossipedTopology, 'hash' | 'blocked'>>();
-  /** Members that are missing from their own list, by id, with the time when this was first seen. */
-  readonly #missing = new Map<string, number>();
   /** The members that were listed when this one registered. Used until this member has its own list. Undefined before the registration. */
   #expected: readonly Member[] | undefined;
   /** See `neighborsOf`. */
@@ -108,6 +91,14 @@ export class Gossip implements Process, GossipBoard {
     this.#deps = deps;
     this.#store = new GossipStore(deps.system.id, deps.dialect.gossip.keys.heartbeats, Date.now, deps.random);
     this.#schemas = new Map(deps.messages.map((schema) => [schema.typeName, schema]));
+    this.#blocks = new Blocks({
+      ...deps,
+      byId: (memberId) => this.#byId(memberId),
+      topologyOf: (memberId) => {
+        const value = this.read(memberId, deps.dialect.gossip.keys.topology);
+        return value && readable(readTopology, value);
+      },
+    });
   }
 
   /** The timer must not pause after this call, because a Go member that has received heartbeats blocks this one after 20 s of silence. */
@@ -134,13 +125,11 @@ export class Gossip implements Process, GossipBoard {
     this.#neighbors = neighborsOf(system.id, topology.members);
     silentMembers.retain((address) => members.byAddress(address) !== undefined);
     this.#store.retain((id) => members.byId(id) !== undefined);
-    for (const id of this.#missing.keys()) if (members.byId(id) === undefined) this.#missing.delete(id);
+    this.#blocks.topologyChanged(topology);
     for (const id of this.#lastNews.keys()) if (members.byId(id) === undefined) this.#lastNews.delete(id);
     for (const id of this.#topologies.keys()) if (members.byId(id) === undefined) this.#topologies.delete(id);
-    for (const address of this.#replyCounts.keys()) if (members.byAddress(address) === undefined) this.#replyCounts.delete(address);
     for (const address of this.#repliers) if (members.byAddress(address) === undefined) this.#repliers.delete(address);
     // Another process may have the address now.
-    for (const member of topology.left) this.#replyCounts.delete(addressOf(member));
     for (const member of [...topology.left, ...topology.joined]) this.#repliers.delete(addressOf(member));
     const { hash, members: all } = topology;
     const others = all.length > MAX_GOSSIPED_LIST ? [] : all.filter(({ id }) => id !== system.id);
@@ -166,7 +155,7 @@ export class Gossip implements Process, GossipBoard {
   standingOf(member: Member): Standing {
     if (this.#deps.members.hasDeparted(member.id)) return 'left';
     // Members send gossip only to members that they list.
-    if (this.#replyCounts.has(addressOf(member))) return 'mutual';
+    if (this.#blocks.hasGossiped(addressOf(member))) return 'mutual';
     return this.#repliers.has(addressOf(member)) ? 'other' : 'silent';
   }
 
@@ -220,7 +209,7 @@ export class Gossip implements Process, GossipBoard {
     const sender = gossip.memberIdIs === 'sender' ? this.#byId(memberId) : this.#byAddress(senderPid.address);
     // Ignore non-members. Otherwise anyone could end memberships with a `left` or `blocked` entry.
     const isAccepted = sender !== undefined && addressOf(sender) === senderPid.address;
-    if (isAccepted) this.#onGossipFrom(senderPid.address);
+    if (isAccepted) this.#blocks.onGossipFrom(senderPid.address);
     if (isAccepted && state !== undefined) this.#merge(state, sender);
     if (!isAccepted && sender !== undefined) reportMalformed(senderPid.address, 'gossip in the name of another member');
     // A member that cannot register yet does not reply, so that the others see it (`standingOf`).
@@ -253,7 +242,7 @@ export class Gossip implements Process, GossipBoard {
   }
 
   #onTopology(memberId: string, value: Uint8Array, sender: Member): void {
-    const { system, members, reportMalformed, onTopologyHash, onBlocked } = this.#deps;
+    const { members, reportMalformed, onTopologyHash } = this.#deps;
     const topology = readable(readTopology, value);
     if (topology === undefined) {
       reportMalformed(addressOf(sender), 'a gossiped topology that cannot be read');
@@ -266,48 +255,13 @@ export class Gossip implements Process, GossipBoard {
     const blockedMembers = known.filter((member) => blockedIds.has(member.id) || blockedIds.has(listedIdOf(member)));
     this.#topologies.set(memberId, { hash, blocked: blockedMembers.map(({ id }) => id) });
     onTopologyHash(memberId, hash);
-    if (blocked.includes(system.id)) onBlocked(`${memberId} gossips that this member is blocked`);
-    if (this.#isListedIn(topology, memberId)) this.#missing.delete(memberId);
-    else if (!this.#missing.has(memberId)) this.#missing.set(memberId, system.nodeClock.now());
-  }
-
-  /**
-   * Removes Go members that other members have blocked. A blocked Go member keeps running and stays registered, but it hosts nothing, and
-   * only the members that saw its registration expire have removed it (cluster.md §2.5). Activation requests to it would create duplicates.
-   * A blocked member is missing from its own list. But that list may be outdated, so a member is removed here only if the list of another
-   * member does not contain it either.
-   */
-  #dropBlocked(): void {
-    const { members, system, dialect } = this.#deps;
-    const now = system.nodeClock.now();
-    for (const [memberId, since] of this.#missing) {
-      if (now - since < MISSING_MS) continue;
-      this.#missing.set(memberId, now);
-      const ids = members.members.map(({ id }) => id);
-      const hash = dialect.topology.hash(members.members.filter(({ id }) => !this.#missing.has(id)).map(listedIdOf));
-      if (!ids.some((id) => id !== memberId && id !== system.id && this.#isMissingIn(id, memberId, hash))) continue;
-      members.departBlocked(memberId);
-    }
-  }
-
-  /** Whether `other` is missing from the list of `memberId`. `hash` is that of the own list without all `#missing` members. */
-  #isMissingIn(memberId: string, other: string, hash: bigint): boolean {
-    const value = this.read(memberId, this.#deps.dialect.gossip.keys.topology);
-    const topology = value && readable(readTopology, value);
-    if (topology === undefined) return false;
-    // The sender may have left out the other members (`MAX_GOSSIPED_LIST`).
-    return topology.members.length === 1 ? topology.hash === hash : !this.#isListedIn(topology, other);
-  }
-
-  #isListedIn({ members }: GossipedTopology, memberId: string): boolean {
-    const listedId = this.#byId(memberId)?.listedId ?? memberId;
-    return members.some(({ id }) => id === listedId);
+    this.#blocks.onTopology(memberId, topology);
   }
 
   #tick(): void {
     const { dialect, members, system, silentMembers } = this.#deps;
     silentMembers.tick();
-    this.#dropBlocked();
+    this.#blocks.dropBlocked();
     const heartbeat = heartbeatMessage(this.#deps.actorCount());
     for (const key of dialect.gossip.keys.heartbeats) this.#setOwn(key, heartbeat);
     const others = members.members.filter(({ id }) => id !== system.id && !this.#informed?.has(id));
@@ -338,7 +292,7 @@ export class Gossip implements Process, GossipBoard {
         silentMembers.onReply(target.address);
         this.#repliers.add(target.address);
         // Neighbors reply more often than they gossip to this member.
-        if (isChosen) this.#onReply(target.address);
+        if (isChosen) this.#blocks.onReply(target.address);
         informed?.add(member.id);
         if (gossip.readResponse(messageOf(reply))?.rejected === false) delta.commit();
       },
@@ -348,21 +302,6 @@ export class Gossip implements Process, GossipBoard {
     );
     silentMembers.onRequest(target.address);
     system.registry.get(target).sendUserMessage(target, new MessageEnvelope(gossip.request(delta.state, memberId), senderPid));
-  }
-
-  #onGossipFrom(address: string): void {
-    const { replies = 0, maxReplies = 0 } = this.#replyCounts.get(address) ?? {};
-    this.#replyCounts.set(address, { replies: 0, maxReplies: Math.max(maxReplies, replies) });
-  }
-
-  /**
-   * Detects that a Go member has blocked this one. Go does this permanently after 20 s of silence and does not report it. It still replies,
-   * but never gossips to this member again (cluster.md §6.6).
-   */
-  #onReply(address: string): void {
-    const count = this.#replyCounts.get(address);
-    if (count === undefined || ++count.replies !== MIN_REPLIES + 10 * count.maxReplies) return;
-    this.#deps.onBlocked(`${address} replies to this member's gossip but no longer sends its own: it has blocked this member`);
   }
 }
 
