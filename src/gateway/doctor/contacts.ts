@@ -1,9 +1,6 @@
 import { connect as connectTls } from 'node:tls';
-import { toError } from '../../common/errors.ts';
-import { withTimeLimit } from '../../common/waiting.ts';
-import { PID } from '../../member/actor/index.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
-import { hasActor } from '../../member/cluster/liveness/has-actor.ts';
+import { handshake, memberReplies } from '../../member/cluster/liveness/probe.ts';
 import { hostAndPortOf, isClientId } from '../../member/cluster/members/member.ts';
 import { isClusterDialect } from '../../member/dialects/index.ts';
 import { dialectOf, isPassing, membersIn } from '../../member/providers/consul/entries.ts';
@@ -13,9 +10,7 @@ import type { Membership } from '../clusters/membership.ts';
 import type { Subject } from './check.ts';
 import { withAgent } from './consul-agent.ts';
 
-/** Time limit of a handshake, in ms. */
-const HANDSHAKE_MS = 1500;
-/** Time limit of one reply, in ms. */
+/** Time limit of a handshake or of one reply, in ms. */
 const REPLY_MS = 1500;
 /** A request can get lost with a connection that ends. */
 const MAX_REQUESTS = 2;
@@ -78,7 +73,7 @@ async function contact(membership: Membership, member: Listed, signal: AbortSign
   const { remote, system, dialect } = membership.cluster;
   const address = addressOf(member);
   const startedMs = performance.now();
-  const found = await withTimeLimit(HANDSHAKE_MS, signal, (limited) => remote.identify(address, limited)).catch(toError);
+  const found = await handshake(remote, address, { signal, timeoutMs: REPLY_MS });
   const contact = { membership, address, listedId: member.id, ms: Math.round(performance.now() - startedMs) };
   if (found instanceof Error) {
     const failure =
@@ -88,10 +83,7 @@ async function contact(membership: Membership, member: Listed, signal: AbortSign
   const { id } = found;
   // A static list can also lead to clients, such as gateways that host nothing.
   if (!isClusterDialect(dialect) || isClientId(id)) return { ...contact, id, replies: true };
-  const target = new PID(address, dialect.names.pubSubDelivery);
-  let replies = false;
-  for (let request = 0; request < MAX_REQUESTS && !replies; request++)
-    replies = (await hasActor(target, system, signal, REPLY_MS)) !== undefined;
+  const replies = await memberReplies({ system, dialect }, address, { signal, timeoutMs: REPLY_MS, attempts: MAX_REQUESTS });
   return { ...contact, id, replies, form: remote.endpoints.find((endpoint) => endpoint.address === address)?.form };
 }
 

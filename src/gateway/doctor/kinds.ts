@@ -1,5 +1,5 @@
 import { toError } from '../../common/errors.ts';
-import { hasActor } from '../../member/cluster/liveness/has-actor.ts';
+import { hasActor } from '../../member/cluster/liveness/probe.ts';
 import { isClusterDialect, lookupError } from '../../member/dialects/index.ts';
 import { keyOf } from '../checks/federation.ts';
 import { kindsNamed, onlyKind, unhostedHint } from '../clusters/kind-names.ts';

@@ -3,11 +3,11 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { pause } from '../../common/waiting.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
-import { PID } from '../actor/pid.ts';
+import type { PID } from '../actor/pid.ts';
 import type { ActivationFinder, ClusterDialect, LookupName, LookupResult, PeekResult } from '../dialects/index.ts';
 import type { Remote } from '../remote/remote.ts';
-import { hasActor } from './liveness/has-actor.ts';
 import { MemberPings } from './liveness/member-pings.ts';
+import { handshake, memberReplies } from './liveness/probe.ts';
 import { logUnreachable } from './liveness/reachability.ts';
 import { SilentMembers } from './liveness/silent-members.ts';
 import { addressOf, type Member } from './members/member.ts';
@@ -18,12 +18,8 @@ import { factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
 
 /** Number of members that are asked at the same time. In most clusters, these are all. */
 const MAX_ASKED = 20;
-/** Time limit of one reply, in ms. */
-const REPLY_TIMEOUT_MS = 1000;
 /** After a process at our address has ended, C# members send nothing to the address for 3 s (remote.md §3.5). Calls would be lost. */
 const MAX_ATTEMPTS = 4;
-/** Time limit of a handshake, in ms. */
-const HANDSHAKE_MS = 5000;
 /** Number of failed attempts before this is logged. */
 const MIN_FAILURES = 3;
 /** Pause before the members are asked for their lookup again, in ms. */
@@ -68,9 +64,8 @@ export class Client implements ActivationFinder {
     this.#deps = deps;
     logUnreachable(deps, () => 'calls to it fail');
     this.silentMembers = new SilentMembers({ remote, random, logger });
-    const { pubSubDelivery: target } = dialect.names;
     const { silentMembers } = this;
-    this.#pings = new MemberPings({ system, remote, members, silentMembers, target, intervalMs: deps.pingIntervalMs });
+    this.#pings = new MemberPings({ system, remote, members, silentMembers, dialect, intervalMs: deps.pingIntervalMs });
   }
 
   /** The lookup of the members. Undefined until a member has replied. */
@@ -135,21 +130,16 @@ export class Client implements ActivationFinder {
 
   /** @throws UNREACHABLE if no member replies */
   async #replyingMembers(signal: AbortSignal): Promise<readonly Member[]> {
-    const { dialect, members, random, remote, system } = this.#deps;
+    const { members, random, remote, system } = this.#deps;
     const asked = pick(members.members, MAX_ASKED, random);
-    const replies = async (member: Member) => {
-      const target = new PID(addressOf(member), dialect.names.pubSubDelivery);
-      for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++)
-        if ((await hasActor(target, system, signal, REPLY_TIMEOUT_MS)) !== undefined) return true;
-      return false;
-    };
+    const replies = (member: Member) => memberReplies(this.#deps, addressOf(member), { signal, attempts: MAX_ATTEMPTS });
     const hasReplied = await Promise.all(asked.map(replies));
     const replying = asked.filter((_, i) => hasReplied[i]);
     if (replying.length > 0) return replying;
     const address = addressOf(asked[0] as Member);
-    const failure = await remote.identify(address, AbortSignal.timeout(HANDSHAKE_MS)).then(() => undefined, toError);
-    if (failure === undefined) throw noReply(asked, system);
-    throw new ProtogateError('UNREACHABLE', `cannot connect to ${address}: ${failure.message} (memberships[].tls, or the network)`);
+    const found = await handshake(remote, address, { signal });
+    if (!(found instanceof Error)) throw noReply(asked, system);
+    throw new ProtogateError('UNREACHABLE', `cannot connect to ${address}: ${found.message} (memberships[].tls, or the network)`);
   }
 
   /** Resolves after the first attempt. Retries until `signal` aborts. */

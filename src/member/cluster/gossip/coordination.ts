@@ -66,8 +66,7 @@ export class Coordination {
       reportMalformed: (peer, what) => remote.reportMalformed(peer, what),
     });
     this.#reachability = new Reachability({
-      ...{ system, remote, members, logger },
-      target: dialect.names.pubSubDelivery,
+      ...{ system, remote, dialect, members, logger },
       needsAll: deps.needsAll,
       onUnreachable: deps.onUnreachable,
     });

@@ -1,9 +1,10 @@
-import { ProtogateError, toError } from '../../../common/errors.ts';
+import { ProtogateError } from '../../../common/errors.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Remote } from '../../remote/remote.ts';
+import { handshake } from './probe.ts';
 
 /** Time limit of the handshake with this process, in ms. It is long, so that a busy machine does not look like a wrong address. */
-const HANDSHAKE_MS = 15_000;
+const OWN_HANDSHAKE_MS = 15_000;
 
 /**
  * Checks that the advertised address leads to this process.
@@ -14,7 +15,7 @@ export async function checkAdvertisedAddress({ address, id }: ActorSystem, remot
   if (remote.certificateProblem !== undefined) throw unreachableAddress(address, remote, 'cannot be used');
   // It leads here from this machine, and to another process from others.
   if (/^(0\.0\.0\.0|\[::\]):/.test(address)) throw unreachableAddress(address, remote, 'is not the address of a machine');
-  const found = await remote.identify(address, AbortSignal.timeout(HANDSHAKE_MS)).catch(toError);
+  const found = await handshake(remote, address, { timeoutMs: OWN_HANDSHAKE_MS });
   if (found instanceof Error) throw unreachableAddress(address, remote, `does not lead to this process: ${found.message}`);
   if (found.id !== id) throw unreachableAddress(address, remote, `leads to another process, the member ${found.id}`);
 }

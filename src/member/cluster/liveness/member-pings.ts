@@ -1,11 +1,12 @@
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import { MessageEnvelope } from '../../actor/envelope.ts';
 import { Touch } from '../../actor/messages.ts';
-import { PID } from '../../actor/pid.ts';
+import type { ClusterDialect } from '../../dialects/index.ts';
 import { EndpointConnected } from '../../remote/events.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { addressOf, type Member } from '../members/member.ts';
 import type { MemberList } from '../members/member-list.ts';
+import { probeTarget } from './probe.ts';
 import type { SilentMembers } from './silent-members.ts';
 
 const REPLY_TIMEOUT_MS = 5000;
@@ -15,8 +16,7 @@ export interface MemberPingsDeps {
   readonly remote: Pick<Remote, 'isConnected'>;
   readonly members: MemberList;
   readonly silentMembers: SilentMembers;
-  /** Id of an actor that every member has and that accepts a Touch. */
-  readonly target: string;
+  readonly dialect: ClusterDialect;
   readonly intervalMs: number;
 }
 
@@ -51,8 +51,8 @@ export class MemberPings {
   }
 
   #ping(member: Member): void {
-    const { system, silentMembers, target } = this.#deps;
-    const pid = new PID(addressOf(member), target);
+    const { system, silentMembers, dialect } = this.#deps;
+    const pid = probeTarget(addressOf(member), dialect);
     const sender = system.registry.requests.open(
       (error) => {
         if (error === undefined || error.code === 'DEAD_LETTER') silentMembers.onReply(pid.address);

@@ -1,22 +1,17 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { withTimeLimit } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
-import { Touch } from '../../actor/messages.ts';
-import { PID } from '../../actor/pid.ts';
+import type { ClusterDialect } from '../../dialects/index.ts';
 import { EndpointConnected, EndpointTerminated } from '../../remote/events.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { addressOf, type Member } from '../members/member.ts';
 import type { MemberList } from '../members/member-list.ts';
 import { unreachableAddress } from './advertised-address.ts';
+import { handshake, memberReplies } from './probe.ts';
 
 /** Minimum time between two log lines about the same unreachable member, in ms. */
 const UNREACHABLE_LIMIT = { intervalMs: 60_000 };
-/** Time limit of a handshake, in ms. */
-const HANDSHAKE_MS = 5000;
-/** Time limit of one reply, in ms. */
-const REPLY_TIMEOUT_MS = 1000;
 /** Number of requests before a member counts as unable to connect. After a member has left, C# refuses its address for 3 s. */
 const MAX_ATTEMPTS = 8;
 /**
@@ -30,8 +25,7 @@ export interface ReachabilityDeps {
   readonly remote: Remote;
   readonly members: MemberList;
   readonly logger: Logger;
-  /** Id of an actor that every member has and that accepts a Touch. */
-  readonly target: string;
+  readonly dialect: ClusterDialect;
   /** Returns true if the whole cluster creates no activations while one member does not reply (`IdentityLookupFactory.needsAll`). */
   readonly needsAll: () => boolean;
   /** Called when this member must leave, because it harms the others. */
@@ -96,26 +90,11 @@ export class Reachability {
   async #checkContact(address: string, signal: AbortSignal | undefined): Promise<'connects' | 'cannot connect' | Error> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       signal?.throwIfAborted();
-      if (await this.#replies(address, signal)) return 'connects';
-      const error = await this.#handshake(address, signal);
-      if (error !== undefined) return error;
+      if (await memberReplies(this.#deps, address, { signal })) return 'connects';
+      const found = await handshake(this.#deps.remote, address, { signal });
+      if (found instanceof Error) return found;
     }
     return 'cannot connect';
-  }
-
-  async #replies(address: string, signal: AbortSignal | undefined): Promise<boolean> {
-    const { system, target } = this.#deps;
-    try {
-      await system.root.requestAsync(new PID(address, target), new Touch(), { timeoutMs: REPLY_TIMEOUT_MS, signal, background: true });
-      return true;
-    } catch (error) {
-      return error instanceof ProtogateError && error.code === 'DEAD_LETTER';
-    }
-  }
-
-  /** Returns undefined if the handshake succeeded. */
-  #handshake(address: string, signal: AbortSignal | undefined): Promise<Error | undefined> {
-    return withTimeLimit(HANDSHAKE_MS, signal, (limited) => this.#deps.remote.identify(address, limited)).then(() => undefined, toError);
   }
 
   async #checkInboundStreams(): Promise<void> {

@@ -10,7 +10,7 @@ import {
   lookupsOf,
 } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/remote.ts';
-import { hasActor } from '../liveness/has-actor.ts';
+import { hasActor } from '../liveness/probe.ts';
 import { addressOf, type Member } from '../members/member.ts';
 import type { MemberList } from '../members/member-list.ts';
 import type { ClusterTopology } from '../members/topology.ts';

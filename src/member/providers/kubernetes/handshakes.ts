@@ -1,11 +1,12 @@
 import type { Logger } from '../../../common/logger.ts';
-import { pause, withTimeLimit } from '../../../common/waiting.ts';
+import { pause } from '../../../common/waiting.ts';
+import { handshake } from '../../cluster/liveness/probe.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { Identify, NodeIdentity } from '../../cluster/members/provider.ts';
 import type { PodMember } from './listing.ts';
 
 /** Time limit of a handshake, in ms. A new member is listed after this time even if it has not replied. */
-const HANDSHAKE_MS = 2000;
+const LISTED_AFTER_MS = 2000;
 /** Pause before a handshake without a reply is repeated, in ms. */
 const RETRY_MS = 2000;
 /** Number of other members that are asked whether they have blocked a member. Go members gossip their block lists. */
@@ -117,8 +118,8 @@ export class Handshakes {
   }
 
   /** Undefined without a reply. */
-  #askAbout({ member, stopped }: Entry, asked: PodMember): Promise<NodeIdentity | undefined> {
-    const handshake = (signal: AbortSignal) => this.#deps.identify(addressOf(asked.member), signal, member);
-    return withTimeLimit(HANDSHAKE_MS, stopped.signal, handshake).catch(() => undefined);
+  async #askAbout({ member, stopped }: Entry, asked: PodMember): Promise<NodeIdentity | undefined> {
+    const reply = await handshake(this.#deps, addressOf(asked.member), { signal: stopped.signal, timeoutMs: LISTED_AFTER_MS, member });
+    return reply instanceof Error ? undefined : reply;
   }
 }

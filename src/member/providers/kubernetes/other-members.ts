@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { withTimeLimit } from '../../../common/waiting.ts';
+import { handshake } from '../../cluster/liveness/probe.ts';
 import { addressOf, listedIdOf, type Member } from '../../cluster/members/member.ts';
 import type { ProviderContext } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
@@ -11,8 +11,6 @@ import { ReturnedMembers } from './returned-members.ts';
 
 /** Time limit of a connection to a member on a lost node, in ms. */
 const CONNECT_MS = 1000;
-/** Time limit of a handshake about a member that has returned, in ms. */
-const HANDSHAKE_MS = 5000;
 
 export interface OtherMembersDeps extends ProviderContext {
   readonly dialect: ClusterDialect;
@@ -115,9 +113,8 @@ export class OtherMembers {
     // their block lists on, and they would all stop. So every member must agree.
     const others = this.#resolve(this.#listing.members.filter((each) => each !== returned && each.pod.lostNode === undefined));
     for (const asked of [listed, ...others]) {
-      const handshake = (signal: AbortSignal) => identify(addressOf(asked), signal, returned.member);
-      const reply = await withTimeLimit(HANDSHAKE_MS, this.#closed.signal, handshake).catch(() => undefined);
-      if (reply?.id !== asked.id || reply.blocked) return;
+      const reply = await handshake({ identify }, addressOf(asked), { signal: this.#closed.signal, member: returned.member });
+      if (reply instanceof Error || reply.id !== asked.id || reply.blocked) return;
     }
     onRemovedWrongly(`pod ${returned.pod.name} was not ready, and its member is running again: only a new member list can contain it`);
   }
