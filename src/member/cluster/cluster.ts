@@ -9,12 +9,13 @@ import { systemClock } from '../actor/clock.ts';
 import type { Headers } from '../actor/envelope.ts';
 import type { PID } from '../actor/pid.ts';
 import type { RootContext } from '../actor/root-context.ts';
-import { type Dialect, dialects, isClusterDialect, type LookupName, type LookupResult, type PeekResult } from '../dialects/index.ts';
+import { type Dialect, dialects, isClusterDialect, type LookupName, type PeekResult } from '../dialects/index.ts';
 import { BlockedByPeer, PeerBlockedItself } from '../remote/events.ts';
 import { Remote } from '../remote/remote.ts';
 import { PARTS } from './activations/actor-parts.ts';
+import { keepActive } from './activations/always-active.ts';
 import type { Persistence } from './activations/persistence.ts';
-import { keepActive } from './always-active.ts';
+import type { GetResult } from './calls/actor-calls.ts';
 import type { GrainCall } from './calls/grain-message.ts';
 import { PidCache } from './calls/pid-cache.ts';
 import { replaceRefusedReplies } from './calls/refused-replies.ts';
@@ -34,11 +35,6 @@ import { Registration } from './members/registration.ts';
 import { Suspension } from './members/suspension.ts';
 import type { ClusterTopology } from './members/topology.ts';
 import { PubSub } from './pub-sub/pub-sub.ts';
-
-/** Activations move between members, so call `get` again before each use of the PID. */
-export type GetResult =
-  | { readonly pid: PID; readonly status: 'OK' }
-  | (Exclude<LookupResult, { readonly status: 'OK' }> & { readonly pid: undefined });
 
 type Stage = 'new' | 'joined' | 'leaving' | 'left';
 

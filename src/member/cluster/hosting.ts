@@ -13,12 +13,12 @@ import {
 } from '../dialects/index.ts';
 import type { Remote } from '../remote/remote.ts';
 import { Activations } from './activations/activations.ts';
+import { hostedKinds } from './activations/hosted-kinds.ts';
 import type { ClusterInit } from './activations/kind.ts';
 import type { PidCache } from './calls/pid-cache.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { Broadcast } from './gossip/broadcast.ts';
 import { Coordination } from './gossip/coordination.ts';
-import { hostedKinds } from './hosted-kinds.ts';
 import type { Member } from './members/member.ts';
 import type { MemberList } from './members/member-list.ts';
 import type { Suspension } from './members/suspension.ts';

@@ -1,6 +1,7 @@
 export { type ActorPart, addPart, type PartOwner, partsOf } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
+export type { GetResult } from './calls/actor-calls.ts';
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';
@@ -8,7 +9,7 @@ export { argumentProblem, readMethodCall } from './calls/method-call.ts';
 export { ProtobufCodec } from './calls/protobuf-codec.ts';
 export type { ClusterRequestOptions } from './calls/request.ts';
 export { ClientChanged } from './client.ts';
-export { Cluster, type GetResult } from './cluster.ts';
+export { Cluster } from './cluster.ts';
 export type { ClusterOptions } from './cluster-options.ts';
 export { TopologyConsensus } from './gossip/consensus.ts';
 export { defineGrain, Grain, type GrainDefinition, type GrainHooks } from './grains/grain.ts';

@@ -23,7 +23,7 @@ import {
   TOPIC_KIND,
   UnsubscribeRequest,
 } from '../../dialects/index.ts';
-import type { Cluster } from '../cluster.ts';
+import type { ActorCalls } from '../calls/actor-calls.ts';
 import type { BatchReader } from './batch-reader.ts';
 import { subscriberKey } from './subscriber-store.ts';
 
@@ -44,7 +44,7 @@ const TOUCH = new Touch();
 export interface DeliveryActorDeps {
   readonly system: ActorSystem;
   readonly reader: BatchReader;
-  readonly cluster: Pick<Cluster, 'request'>;
+  readonly cluster: Pick<ActorCalls, 'request'>;
   /** See PubSubDialect. */
   readonly takesReports: boolean;
   /** Ids of system actors. They are never subscribers. */

@@ -31,8 +31,8 @@ import {
 } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/index.ts';
 import { type ClusterKind, kindName } from '../activations/kind.ts';
+import type { ActorCalls } from '../calls/actor-calls.ts';
 import type { ClusterRequestOptions } from '../calls/request.ts';
-import type { Cluster } from '../cluster.ts';
 import type { MemberList } from '../members/member-list.ts';
 import { ClusterTopology } from '../members/topology.ts';
 import { BatchReader } from './batch-reader.ts';
@@ -69,7 +69,7 @@ export interface PubSubDeps {
   readonly members: MemberList;
   readonly logger: Logger;
   readonly store: SubscriberStore | undefined;
-  readonly cluster: Pick<Cluster, 'request' | 'get'>;
+  readonly cluster: ActorCalls;
 }
 
 /**

@@ -34,7 +34,7 @@ import {
 import { isClientAddress } from '../../remote/clients.ts';
 import type { WireGuard } from '../../remote/index.ts';
 import type { VirtualActor } from '../activations/kind.ts';
-import type { Cluster } from '../cluster.ts';
+import type { ActorCalls } from '../calls/actor-calls.ts';
 import { addressOf } from '../members/member.ts';
 import type { MemberList } from '../members/member-list.ts';
 import { ClusterTopology } from '../members/topology.ts';
@@ -56,7 +56,7 @@ const TOPIC_BYTES = 4096;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface TopicActorDeps {
-  readonly cluster: Pick<Cluster, 'get'>;
+  readonly cluster: Pick<ActorCalls, 'get'>;
   readonly dialect: ClusterDialect;
   readonly members: MemberList;
   readonly guard: Pick<WireGuard, 'contentRefusal' | 'declarePublished'>;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { eventually } from '../../../src/kit/testkit/index.ts';
-import { Started, Stopped } from '../../../src/member/actor/index.ts';
-import { keepActive } from '../../../src/member/cluster/always-active.ts';
-import type { Cluster, ClusterKind } from '../../../src/member/cluster/index.ts';
-import { go } from '../../../src/member/dialects/index.ts';
-import { openSystem } from '../actor/support.ts';
-import { TestCluster } from './test-cluster.ts';
+import { eventually } from '../../../../src/kit/testkit/index.ts';
+import { Started, Stopped } from '../../../../src/member/actor/index.ts';
+import { keepActive } from '../../../../src/member/cluster/activations/always-active.ts';
+import type { Cluster, ClusterKind } from '../../../../src/member/cluster/index.ts';
+import { go } from '../../../../src/member/dialects/index.ts';
+import { openSystem } from '../../actor/support.ts';
+import { TestCluster } from '../test-cluster.ts';
 
 it('identities that are always active start without a message, do not stop when idle, and move to other members', async (t) => {
   const active: string[] = [];

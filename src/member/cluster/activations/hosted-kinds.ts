@@ -1,16 +1,15 @@
-import { ProtogateError } from '../../common/errors.ts';
-import type { Dialect } from '../dialects/index.ts';
-import { deduplicating } from './activations/deduplication.ts';
-import { type ClusterKind, kindName } from './activations/kind.ts';
-import type { PubSub } from './pub-sub/pub-sub.ts';
+import { ProtogateError } from '../../../common/errors.ts';
+import type { Dialect } from '../../dialects/index.ts';
+import { deduplicating } from './deduplication.ts';
+import { type ClusterKind, kindName } from './kind.ts';
 
 export interface HostedKindsOptions {
   /** Name of the cluster. */
   readonly cluster: string;
   readonly dialect: Dialect;
   readonly kinds: readonly ClusterKind[];
-  /** Undefined if the dialect has no topics. */
-  readonly pubSub: PubSub | undefined;
+  /** See `PubSub`. Undefined if the dialect has no topics. */
+  readonly pubSub: { readonly topics: ClusterKind; subscribing(kind: ClusterKind): ClusterKind } | undefined;
   readonly memberIdAt: (address: string) => string | undefined;
 }
 

@@ -1,6 +1,5 @@
-import { type ClusterKind, kindName } from './activations/kind.ts';
-import type { Cluster } from './cluster.ts';
-import { ClusterTopology } from './members/topology.ts';
+import { ClusterTopology } from '../members/topology.ts';
+import { type ClusterInit, type ClusterKind, kindName } from './kind.ts';
 
 /** Interval of the checks, in ms. An activation can end at any time, for example when its store fails. */
 const CHECK_INTERVAL_MS = 5000;
@@ -10,7 +9,7 @@ const CHECK_INTERVAL_MS = 5000;
  * nothing changes, the activations are in the cache, and a check sends nothing.
  * @returns a function that ends the checks
  */
-export function keepActive(cluster: Cluster, kinds: readonly ClusterKind[]): () => void {
+export function keepActive(cluster: ClusterInit['cluster'], kinds: readonly ClusterKind[]): () => void {
   const activations = kinds.flatMap((kind) => {
     const name = kindName(kind, cluster.dialect.name);
     return (kind.alwaysActive ?? []).map((identity) => ({ identity, name }));
