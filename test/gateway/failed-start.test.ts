@@ -1,58 +1,24 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
-import { connect } from 'nats';
-import { silentLogger } from '../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
+import { describe, it, type TestContext } from 'node:test';
 import { partsOf, type ReadinessReport } from '../../src/gateway/api/readiness.ts';
-import { loadConfig, type RunningGateway, startGateway } from '../../src/index.ts';
+import type { RunningGateway } from '../../src/index.ts';
 import { ConsulServer, eventually, NatsServer } from '../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
-import { Cluster } from '../../src/member/cluster/index.ts';
-import { consul } from '../../src/member/providers/consul/index.ts';
+import type { TestConfig } from './in-process.ts';
+import { Rig } from './rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
+const rig = await Rig.forFile({ jetStream: true });
+const witness = await rig.join('orders', { dialect: 'csharp' });
+
 describe('a starting gateway', () => {
-  let directory: ConsulServer;
-  let nats: NatsServer;
-  let folder: string;
-  let witness: Cluster;
-  before(async () => {
-    [directory, nats, folder] = await Promise.all([
-      ConsulServer.start(),
-      NatsServer.start({ jetStream: true }),
-      mkdtemp(join(tmpdir(), 'protogate-start-')),
-    ]);
-    witness = new Cluster({ dialect: 'csharp', cluster: 'orders', provider: consul({ url: directory.url }) });
-    await witness.join();
-  });
-  after(async () => {
-    await witness.leave();
-    await Promise.all([directory.stop(), nats.stop()]);
-    await rm(folder, { recursive: true });
-  });
-
-  const membership = (name: string, settings: object = {}) => ({
-    ...{ name, dialect: 'csharp', cluster: 'orders', listen: '127.0.0.1:0', provider: { consul: { url: directory.url } } },
-    ...settings,
-  });
-
-  async function start(config: object): Promise<RunningGateway> {
-    const file = join(folder, 'gateway.json');
-    const common = {
-      memberships: [membership('m')],
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      host: moduleInCheckout('demo/host.ts'),
-    };
-    await writeFile(file, JSON.stringify({ ...common, ...config }));
-    const loaded = await loadConfig({ file, env: {} });
-    return startGateway(loaded.config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-  }
+  const membership = (name: string, settings: object = {}) => rig.membership(name, { dialect: 'csharp', cluster: 'orders', ...settings });
+  const start = (t: TestContext, config: TestConfig) =>
+    rig.sharedWith(t).gateway({ memberships: [membership('m')], host: 'demo/host.ts', ...config });
 
   const greeting = (gateway: RunningGateway, options: object = {}) => {
     const json = 'application/json' as const;
@@ -65,9 +31,8 @@ describe('a starting gateway', () => {
     const [second, server] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
     await Promise.all([second.kill(), server.kill()]);
     // With a member of another language, C# members would activate nothing more.
-    const foreign = new Cluster({ dialect: 'go', cluster: 'mixed', provider: consul({ url: directory.url }) });
-    await foreign.join();
-    const gateway = await start({
+    const foreign = await rig.join('mixed');
+    const gateway = await start(t, {
       memberships: [
         membership('good'),
         membership('down', { cluster: 'down', provider: { consul: { url: second.url } } }),
@@ -77,10 +42,7 @@ describe('a starting gateway', () => {
       nats: { url: server.url, publish: { allow: ['events.>'] } },
       http: { listen: '127.0.0.1:0' },
     });
-    t.after(async () => {
-      await gateway.close();
-      await Promise.all([second.stop(), server.stop(), foreign.leave()]);
-    });
+    rig.after(() => Promise.all([second.stop(), server.stop()]));
     assert.match(await greeting(gateway, { membership: 'good' }), /Hello x/);
     const response = await fetch(`http://${gateway.addresses.http}/readyz`);
     assert.equal(response.status, 200);
@@ -100,25 +62,24 @@ describe('a starting gateway', () => {
     await eventually(() => assert.equal(publishes(), 1), PATIENT);
   });
 
-  it('answers calls while it joins', async () => {
+  it('answers calls while it joins', async (t) => {
     const consulOfOrders = await ConsulServer.start();
+    rig.after(() => consulOfOrders.stop());
     await consulOfOrders.kill();
-    const gateway = await start({ memberships: [membership('m', { provider: { consul: { url: consulOfOrders.url } } })] });
+    const gateway = await start(t, { memberships: [membership('m', { provider: { consul: { url: consulOfOrders.url } } })] });
     const call = greeting(gateway);
     await assert.rejects(greeting(gateway, { timeoutMs: 200 }), { code: 'UNREACHABLE', message: /ECONNREFUSED/ });
     await consulOfOrders.restart();
     assert.match(await call, /Hello x/);
-    await gateway.close();
-    await consulOfOrders.stop();
   });
 
-  it('consumes a stream as soon as it exists', async () => {
+  it('consumes a stream as soon as it exists', async (t) => {
     const route = { kind: 'Hello', identity: '$1', method: 'SayHello' };
     const streams = ['ORDERS', 'PAYMENTS'].map((stream) => ({ stream, durable: 'd', filter: `${stream.toLowerCase()}.*`, route }));
-    const client = await connect({ servers: nats.url });
+    const client = rig.nats;
     const manager = await client.jetstreamManager();
     await manager.streams.add({ name: 'PAYMENTS', subjects: ['payments.*'] });
-    const gateway = await start({ nats: { url: nats.url }, streams });
+    const gateway = await start(t, { nats: {}, streams });
     assert.match(gateway.status().nats?.detail ?? '', /^stream ORDERS: there is no JetStream stream ORDERS/);
     const isConsumed = async (stream: string) => (await manager.consumers.info(stream, 'd')).ack_floor.stream_seq === 1;
     await client.jetstream().publish('payments.x', '{}');
@@ -127,12 +88,10 @@ describe('a starting gateway', () => {
     await client.jetstream().publish('orders.x', '{}');
     await eventually(() => isConsumed('ORDERS'), PATIENT);
     await eventually(() => isComplete(gateway), PATIENT);
-    await gateway.close();
-    await client.close();
   });
 
-  it('takes requests as soon as NATS permits its subscriptions', async () => {
-    const file = join(folder, 'nats.conf');
+  it('takes requests as soon as NATS permits its subscriptions', async (t) => {
+    const file = join(rig.folder, 'strict.conf');
     const permit = (subscribe: string) =>
       writeFile(
         file,
@@ -140,23 +99,21 @@ describe('a starting gateway', () => {
       );
     await permit('"_INBOX.>", "$SRV.>"');
     const strict = await NatsServer.start({ flags: ['--config', file] });
+    rig.after(() => strict.stop());
     const url = strict.url.replace('//', '//gateway:secret@');
-    const gateway = await start({ nats: { url } });
+    const gateway = await start(t, { nats: { url } });
     assert.match(gateway.status().nats?.detail ?? '', /refuses the subscription to grain\.>/);
     assert.match(await greeting(gateway), /Hello x/);
     // The permission for the queue group is enough.
     await permit('"_INBOX.>", "$SRV.>", "grain.> protogate"');
     strict.reload();
     await eventually(() => isComplete(gateway), PATIENT);
-    const client = await connect({ servers: strict.url, user: 'gateway', pass: 'secret' });
+    const client = await rig.connect({ servers: strict.url, user: 'gateway', pass: 'secret' });
     assert.match((await client.request('grain.Hello.x.SayHello', '{"name":"x"}', { timeout: 20_000 })).string(), /Hello x/);
-    await client.close();
-    await gateway.close();
-    await strict.stop();
   });
 
-  it('loses no request', async () => {
-    const client = await connect({ servers: nats.url });
+  it('loses no request', async (t) => {
+    const client = rig.nats;
     const outcomes = new Map<string, number>();
     let isStarted = false;
     const ask = async () => {
@@ -170,22 +127,20 @@ describe('a starting gateway', () => {
     };
     const asking = ask();
     const routes = [{ subject: 'asked.x', kind: 'Hello', identity: 'x', method: 'SayHello' }];
-    const gateway = await start({ nats: { url: nats.url, prefix: 'lossless' }, routes });
+    await start(t, { nats: { prefix: 'lossless' }, routes });
     isStarted = true;
     await asking;
     // 503: no gateway has subscribed yet.
     assert.deepEqual([...outcomes.keys()], ['503', 'OK']);
-    await client.close();
-    await gateway.close();
   });
 
-  it('ends with an error if a port is in use', async () => {
+  it('ends with an error if a port is in use', async (t) => {
     const other = createServer().listen(0, '127.0.0.1');
     await once(other, 'listening');
     const taken = `127.0.0.1:${(other.address() as AddressInfo).port}`;
     const { topology } = witness;
     const memberships = [membership('m'), membership('n', { cluster: 'invoices', listen: taken })];
-    await assert.rejects(start({ memberships }), { code: 'UNREACHABLE', message: /cannot listen/ });
+    await assert.rejects(start(t, { memberships }), { code: 'UNREACHABLE', message: /cannot listen/ });
     assert.equal(witness.topology, topology, 'it has joined no cluster');
     other.close();
   });

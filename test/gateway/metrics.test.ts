@@ -1,12 +1,9 @@
 // @slow
+
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { silentLogger } from '../../src/common/logger.ts';
-import { loadConfig, startGateway } from '../../src/index.ts';
 import { freePort } from '../../src/kit/testkit/index.ts';
+import { metricsOf, startInProcess, staticMembership } from './in-process.ts';
 
 /** Metrics that the Node.js dashboards on grafana.com use. */
 const DASHBOARD = [
@@ -27,22 +24,14 @@ const DASHBOARD = [
 ];
 
 it('metrics follow the Prometheus conventions, and process metrics have the names of prom-client', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-metrics-'));
-  t.after(() => rm(folder, { recursive: true, force: true }));
   const start = async () => {
     const listen = `127.0.0.1:${await freePort()}`;
-    const membership = { name: 'm', dialect: 'go', cluster: 'c', role: 'member', listen, provider: { static: { members: [listen] } } };
-    const file = join(folder, 'gateway.json');
-    await writeFile(file, JSON.stringify({ memberships: [membership], http: { listen: '127.0.0.1:0' } }));
-    const { config } = await loadConfig({ file, env: {} });
-    const gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-    t.after(() => gateway.close());
-    return gateway;
+    return startInProcess(t, { memberships: [staticMembership([listen], { role: 'member', listen })], http: {}, schemas: [] });
   };
   // Two gateways in one process share the process metrics.
   const gateways = [await start(), await start()];
   for (const gateway of gateways) {
-    const text = await (await fetch(`http://${gateway.addresses.http}/metrics`)).text();
+    const text = await metricsOf(gateway);
     const types = new Map(Array.from(text.matchAll(/^# TYPE (\S+) (\w+)$/gm), ([, name, type]) => [name as string, type as string]));
     assert.deepEqual(
       DASHBOARD.filter((name) => !types.has(name)),

@@ -1,12 +1,10 @@
 // End-to-end test that needs no C# or Go peers.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { Packr } from 'msgpackr';
-import { connect, headers, type NatsConnection } from 'nats';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
+import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts';
+import { natsHeaders, Rig } from './rig.ts';
 
 const PATIENCE = { timeoutMs: 60_000 };
 const packr = new Packr({ useRecords: false, variableMapSize: true });
@@ -17,34 +15,21 @@ const memberships = [
   { name: 'disthash', dialect: 'go', lookup: 'disthash' },
 ] as const;
 
+const rig = await Rig.forFile();
+
 describe('a gateway calls virtual actors that another gateway process hosts', () => {
-  let consul: ConsulServer;
-  let natsServer: NatsServer;
-  let nats: NatsConnection;
   let gateway: GatewayProcess;
   const hosts: GatewayProcess[] = [];
 
-  const config = (more: object) => ({
-    memberships: memberships.map((membership) => ({
-      ...membership,
-      ...{ cluster: membership.name, listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } },
-    })),
-    ...more,
-  });
-  const startHost = async () => hosts.push(await GatewayProcess.start(config({ host: moduleInCheckout('demo/host.ts') })));
+  const config = { memberships: memberships.map((membership) => rig.membership(membership.name, membership)) };
+  const startHost = async () => hosts.push(await rig.gatewayProcess({ ...config, host: 'demo/host.ts', schemas: [] }));
 
   before(async () => {
-    [consul, natsServer] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
     await startHost();
-    gateway = await GatewayProcess.start(
-      config({ nats: { url: natsServer.url }, http: { listen: '127.0.0.1:0' }, schemas: [join(PACKAGE_FOLDER, 'proto/demo')] }),
-    );
-    nats = await connect({ servers: natsServer.url });
+    gateway = await rig.gatewayProcess({ ...config, nats: {}, http: {} });
   });
   after(async () => {
-    await nats.close();
     const exits = await Promise.all([gateway, ...hosts].map((process) => process.stop()));
-    await Promise.all([consul.stop(), natsServer.stop()]);
     assert.deepEqual(
       exits.map(({ code }) => code),
       exits.map(() => 0),
@@ -53,10 +38,8 @@ describe('a gateway calls virtual actors that another gateway process hosts', ()
   });
 
   async function ask(membership: string, subject: string, body: Uint8Array | string, contentType = 'application/json') {
-    const head = headers();
-    for (const [name, value] of Object.entries({ 'Grain-Membership': membership, 'Content-Type': contentType, 'Grain-Timeout': '50s' }))
-      head.set(name, value);
-    const reply = await nats.request(`grain.${subject}`, body, { headers: head, ...{ timeout: 60_000 } });
+    const headers = natsHeaders({ 'Grain-Membership': membership, 'Content-Type': contentType, 'Grain-Timeout': '50s' });
+    const reply = await rig.nats.request(`grain.${subject}`, body, { headers, timeout: 60_000 });
     return { code: reply.headers?.get('Grain-Error') || 'OK', data: Buffer.from(reply.data) };
   }
 

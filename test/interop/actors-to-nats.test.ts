@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary, toJson } from '@bufbuild/protobuf';
-import { connect, type Msg, type NatsConnection } from 'nats';
+import type { Msg, NatsConnection } from 'nats';
 import { PublishRequestSchema, PublishToStreamRequestSchema, RequestRequestSchema } from '../../src/gateway/gen/nats_pb.ts';
+import type { RunningGateway } from '../../src/index.ts';
 import { eventually, type Peer } from '../../src/kit/testkit/index.ts';
-import { absent, type GatewayFixture, noPeer, type PeerGroup, startFixture } from './gateway-fixture.ts';
+import { Rig } from '../gateway/rig.ts';
+import { absent, membershipsOf, noPeer, type PeerGroup, startGroups } from './peer-groups.ts';
 import { unexpectedErrorsOf } from './peer-log.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -23,31 +25,33 @@ interface GoReply {
 const methods: readonly DescMessage[] = [PublishRequestSchema, RequestRequestSchema, PublishToStreamRequestSchema];
 
 describe('actors in C# and Go nodes that use gateway.Nats', { skip: noPeer }, () => {
-  let fixture: GatewayFixture;
+  let rig: Rig;
+  let groups: readonly PeerGroup[];
+  let gateway: RunningGateway;
   let client: NatsConnection;
 
   before(async () => {
-    fixture = await startFixture(2, {}, async () => ({ nats: { publish: { allow: ['events.>', 'ask.>', 'store.>'] } } }));
-    client = await connect({ servers: fixture.nats.url, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
+    rig = await Rig.start({ jetStream: true });
+    client = rig.nats;
+    groups = await startGroups(rig, 2);
+    const nats = { publish: { allow: ['events.>', 'ask.>', 'store.>'] } };
+    gateway = await rig.gateway({ memberships: membershipsOf(rig, groups), nats, http: {} });
     await (await client.jetstreamManager()).streams.add({ name: 'STORE', subjects: ['store.>'] });
     // Peers must list the gateway before the first call. Otherwise the kind is unknown to them.
-    for (const { kind, peers } of fixture.groups) {
+    for (const { kind, peers } of groups) {
       const name = kind === 'csharp' ? 'gateway.Nats' : 'Nats';
       const listsGateway = async (peer: Peer) =>
         (await peer.call<{ members: { kinds: string[] }[] }>('members')).members.some(({ kinds }) => kinds.includes(name));
       for (const peer of peers) await eventually(() => listsGateway(peer), TIMEOUT);
     }
   });
-  after(async () => {
-    await client.close();
-    await fixture.close();
-  });
+  after(() => rig.close());
 
   for (const { kind, absent: reason } of absent) it(`without ${kind}`, { skip: reason ?? false }, () => {});
 
   const forEachGroup = (title: string, filter: (group: PeerGroup) => boolean, test: (group: PeerGroup, peer: Peer) => Promise<void>) =>
     it(title, async (context) => {
-      for (const group of fixture.groups.filter(filter)) await context.test(group.kind, () => test(group, group.peers[0] as Peer));
+      for (const group of groups.filter(filter)) await context.test(group.kind, () => test(group, group.peers[0] as Peer));
     });
   const all = () => true;
   const isGo = ({ kind }: PeerGroup) => kind !== 'csharp';
@@ -147,8 +151,8 @@ describe('actors in C# and Go nodes that use gateway.Nats', { skip: noPeer }, ()
   });
 
   forEachGroup('get NOT_CONNECTED while NATS is down, and can publish again after it restarts', all, async (group, peer) => {
-    await fixture.nats.kill();
-    await eventually(() => assert.equal(fixture.gateway.status().nats?.ready, false), TIMEOUT);
+    await rig.server.kill();
+    await eventually(() => assert.equal(gateway.status().nats?.ready, false), TIMEOUT);
     for (const [schema, request] of [
       [PublishRequestSchema, { subject: 'events.x' }],
       [RequestRequestSchema, { subject: 'ask.x' }],
@@ -156,13 +160,13 @@ describe('actors in C# and Go nodes that use gateway.Nats', { skip: noPeer }, ()
     ] as const) {
       assert.equal((await call(group, peer, schema, request)).reason, 'NOT_CONNECTED');
     }
-    await fixture.nats.restart();
-    await eventually(() => assert.equal(fixture.gateway.status().nats?.ready, true), TIMEOUT);
+    await rig.server.restart();
+    await eventually(() => assert.equal(gateway.status().nats?.ready, true), TIMEOUT);
     assert.deepEqual(await call(group, peer, PublishRequestSchema, { subject: 'events.x' }), { type: 'google.protobuf.Empty' });
   });
 
   it('cause no error in any node', () => {
-    for (const { kind, peers } of fixture.groups) {
+    for (const { kind, peers } of groups) {
       for (const peer of peers) {
         assert.ok(peer.process.running, kind);
         assert.deepEqual(unexpectedErrorsOf(peer), [], kind);

@@ -1,14 +1,14 @@
 // A gateway that hosts nothing, beside C# members. It must not disturb them, whatever happens to it.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 import type { ActivationInfo } from '../../src/gateway/api/cluster-client.ts';
-import { ConsulServer, eventually, GatewayProcess, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { eventually, type GatewayProcess, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../src/member/actor/index.ts';
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { Rig } from '../gateway/rig.ts';
 
 /** Longer than the TTL of a registration. A frozen member would be evicted. */
 const FREEZE_MS = 10_500;
@@ -17,28 +17,17 @@ const IDENTITIES = Array.from({ length: 30 }, (_, i) => `${i}`);
 
 for (const lookup of ['identity', 'storage'])
   describe(`a client of a C# cluster with the lookup ${lookup}`, { skip: skipWithout('csharp') }, () => {
-    let server: ConsulServer;
+    let rig: Rig;
     let peers: readonly [Peer, Peer];
     let gateway: GatewayProcess;
 
     before(async () => {
-      server = await ConsulServer.start();
-      const flags = ['--lookup', lookup];
-      const start = () => Peer.start({ kind: 'csharp', cluster: 'shop', consulUrl: server.url, kinds: ['Counter'], flags });
+      rig = await Rig.start();
+      const start = () => rig.peer('csharp', 'shop', { kinds: ['Counter'], flags: ['--lookup', lookup] });
       peers = await Promise.all([start(), start()]);
-      await Promise.all(peers.map((peer) => peer.ready));
-      const provider = { consul: { url: server.url } };
-      gateway = await GatewayProcess.start({
-        memberships: [{ name: 'm', dialect: 'csharp', cluster: 'shop', listen: '127.0.0.1:0', provider }],
-        http: { listen: '127.0.0.1:0' },
-        schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      });
+      gateway = await rig.gatewayProcess({ memberships: [rig.membership('m', { dialect: 'csharp', cluster: 'shop' })], http: {} });
     });
-    after(async () => {
-      await gateway.stop();
-      await Promise.all(peers.map((peer) => peer.stop()));
-      await server.stop();
-    });
+    after(() => rig.close());
 
     /** Adds 1 to a counter, and returns its value. */
     const addViaGateway = async (identity: string) => {
@@ -59,7 +48,7 @@ for (const lookup of ['identity', 'storage'])
       const first = await Promise.all(IDENTITIES.map((id, i) => (i % 2 ? addViaGateway(id) : addViaMember(id, i))));
       const second = await Promise.all(IDENTITIES.map((id, i) => (i % 2 ? addViaMember(id, i) : addViaGateway(id))));
       assert.deepEqual([new Set(first), new Set(second)], [new Set([1]), new Set([2])]);
-      const services = (await (await fetch(`${server.url}/v1/health/service/shop`)).json()) as unknown[];
+      const services = (await (await fetch(`${rig.consul.url}/v1/health/service/shop`)).json()) as unknown[];
       assert.equal(services.length, 2);
     });
 
@@ -84,7 +73,7 @@ for (const lookup of ['identity', 'storage'])
     });
 
     it('uses topics in both directions', async (t) => {
-      const client = new Cluster({ dialect: 'csharp', cluster: 'shop', provider: consul({ url: server.url }), role: 'client' });
+      const client = new Cluster({ dialect: 'csharp', cluster: 'shop', provider: consul({ url: rig.consul.url }), role: 'client' });
       t.after(() => client.leave());
       await client.join();
       const received: unknown[] = [];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../src/common/errors.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
-import { type ClusterPair, inParallel, PATIENCE } from './federation-fixture.ts';
+import { type ClusterPair, inParallel, PATIENCE } from './hybrid-system.ts';
 
 /** The load uses new identities all the time, and each of them several times. */
 const CALLS_PER_IDENTITY = 10;

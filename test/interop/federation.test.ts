@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts';
+import { Load } from './federation-load.ts';
 import {
   absentPeers,
   addressesIn,
@@ -15,8 +16,7 @@ import {
   leftOut,
   PATIENCE,
   tooFewClusters,
-} from './federation-fixture.ts';
-import { Load } from './federation-load.ts';
+} from './hybrid-system.ts';
 
 /** For each pair of clusters. `npm run soak` uses more. */
 const IDENTITIES = process.env['SOAK_SECONDS'] === undefined ? 100 : 1000;

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { connect, headers, type NatsConnection } from 'nats';
+import { headers, type NatsConnection } from 'nats';
 import type { WhereOptions } from '../../src/gateway/api/cluster-client.ts';
 import { formatSubject } from '../../src/gateway/nats/index.ts';
+import type { RunningGateway } from '../../src/index.ts';
 import { eventually, type Peer, type PeerEvent } from '../../src/kit/testkit/index.ts';
-import { absent, type ExtraConfig, type GatewayFixture, noPeer, type PeerGroup, startFixture, startPeer } from './gateway-fixture.ts';
+import { Rig } from '../gateway/rig.ts';
+import { absent, membershipsOf, noPeer, type PeerGroup, startGroups, startPeer } from './peer-groups.ts';
 
 interface Answer {
   readonly code: string;
@@ -13,7 +15,7 @@ interface Answer {
 }
 
 /** Routes for subjects that existing programs use. */
-const legacyRoutes: ExtraConfig = async (groups) => {
+const legacyRoutes = async (groups: readonly PeerGroup[]) => {
   const routes = groups.map(async ({ name, peers }) => {
     const { address } = await (peers[0] as Peer).ready;
     const counter = { kind: 'Counter', identity: '$1 of $json.delta', method: '$(2)rement', membership: name };
@@ -24,21 +26,22 @@ const legacyRoutes: ExtraConfig = async (groups) => {
       { topic: 'prices', subject: `prices.${name}`, membership: name },
     ];
   });
-  return { routes: (await Promise.all(routes)).flat() };
+  return (await Promise.all(routes)).flat();
 };
 
 describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer }, () => {
-  let fixture: GatewayFixture;
+  let rig: Rig;
+  let groups: readonly PeerGroup[];
+  let gateway: RunningGateway;
   let nats: NatsConnection;
 
   before(async () => {
-    fixture = await startFixture(3, {}, legacyRoutes);
-    nats = await connect({ servers: fixture.nats.url });
+    rig = await Rig.start({ jetStream: true });
+    nats = rig.nats;
+    groups = await startGroups(rig, 3);
+    gateway = await rig.gateway({ memberships: membershipsOf(rig, groups), nats: {}, http: {}, routes: await legacyRoutes(groups) });
   });
-  after(async () => {
-    await nats.close();
-    await fixture.close();
-  });
+  after(() => rig.close());
 
   for (const { kind, absent: reason } of absent) it(`without ${kind}`, { skip: reason ?? false }, () => {});
 
@@ -61,7 +64,7 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
 
   const forEachGroup = (title: string, test: (group: PeerGroup) => Promise<void>, options: { concurrency?: boolean } = {}) =>
     it(title, options, async (context) => {
-      await Promise.all(fixture.groups.map((group) => context.test(group.kind, () => test(group))));
+      await Promise.all(groups.map((group) => context.test(group.kind, () => test(group))));
     });
 
   forEachGroup('the right actors reply to 1,000 requests to 100 identities', async (group) => {
@@ -84,11 +87,11 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
   });
 
   forEachGroup('a look at an actor does not activate it', async ({ kind, name: membership, peers }) => {
-    const peek = () => fixture.gateway.clusters.where('Slow', 'asleep', { membership, peek: true });
+    const peek = () => gateway.clusters.where('Slow', 'asleep', { membership, peek: true });
     const { owner, ...inactive } = await peek();
     assert.deepEqual(inactive, { pid: null, status: 'UNKNOWN', membership });
     if (kind === 'csharp') for (const peer of peers) assert.equal((await peer.call<{ actors: { Slow: number } }>('state')).actors.Slow, 0);
-    const active = await fixture.gateway.clusters.where('Slow', 'asleep', { membership, activate: true });
+    const active = await gateway.clusters.where('Slow', 'asleep', { membership, activate: true });
     assert.equal(active.pid?.address, owner);
     assert.deepEqual(await peek(), active);
     await (peers[0] as Peer).call('kill', { ...active.pid, poison: true });
@@ -99,7 +102,7 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
 
   forEachGroup('a look at a Go actor sends it no message', async ({ kind, name: membership, peers }) => {
     if (kind === 'csharp') return;
-    const find = (options: WhereOptions) => fixture.gateway.clusters.where('Counter', 'watched', { membership, ...options });
+    const find = (options: WhereOptions) => gateway.clusters.where('Counter', 'watched', { membership, ...options });
     const active = await find({ activate: true });
     assert.deepEqual(await find({ peek: true }), active);
     const addresses = await Promise.all(peers.map(async ({ ready }) => (await ready).address));
@@ -231,8 +234,7 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
         }
       }),
     );
-    const newcomer = await startPeer(fixture.consul, group);
-    await newcomer.ready;
+    const newcomer = await startPeer(rig, group);
     await eventually(() => membersOf(group) === 4, { timeoutMs: 60_000 });
     await newcomer.stop();
     await eventually(() => membersOf(group) === 3, { timeoutMs: 60_000 });
@@ -266,7 +268,7 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
   );
 
   forEachGroup('no peer lists the gateway, because it hosts nothing, or has logged an error about it', async (group) => {
-    const address = fixture.gateway.addresses.memberships[group.name] as string;
+    const address = gateway.addresses.memberships[group.name] as string;
     for (const peer of group.peers.slice(0, 2)) {
       assert.ok(peer.process.running);
       const { members } = await peer.call<{ members: unknown[] }>('members');
@@ -276,10 +278,10 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
         [],
       );
     }
-    assert.ok(fixture.gateway.status().ready);
+    assert.ok(gateway.status().ready);
   });
 
   function membersOf(group: PeerGroup): number {
-    return fixture.gateway.clusters.members().filter((member) => member.membership === group.name).length;
+    return gateway.clusters.members().filter((member) => member.membership === group.name).length;
   }
 });

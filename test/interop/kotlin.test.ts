@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { eventually } from '../../src/kit/testkit/index.ts';
-import { type Caller, clusters, KotlinSystem, kotlinNodes } from './kotlin-fixture.ts';
+import { type Caller, clusters, KotlinSystem, kotlinNodes } from './kotlin-system.ts';
 import { SteadyCalls } from './steady-calls.ts';
 
 const MESSAGES = 1000;

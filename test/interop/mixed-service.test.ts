@@ -1,49 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { type Logger, silentLogger } from '../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { loadConfig, startGateway } from '../../src/index.ts';
-import { ConsulServer, eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { eventually, skipWithout } from '../../src/kit/testkit/index.ts';
+import { Rig } from '../gateway/rig.ts';
 
 describe('a gateway with a C# and a Go membership in one Consul service', () => {
   for (const kind of ['go-p', 'go-s'] as const) {
     it(`calls actors in csharp and ${kind} members, and keeps its connections`, { skip: skipWithout('csharp', kind) }, async (t) => {
-      const [consul, folder] = await Promise.all([ConsulServer.start(), mkdtemp(join(tmpdir(), 'protogate-mixed-'))]);
-      const start = (options: { kind: 'csharp' | typeof kind; kinds: string[]; flags: string[] }) =>
-        Peer.start({ cluster: 'shop', consulUrl: consul.url, ...options });
-      const csharp = await start({ kind: 'csharp', kinds: ['Hello'], flags: ['--lookup', 'activator'] });
-      const go = await start({ kind, kinds: ['Counter'], flags: ['--ttl', '15s'] });
-      t.after(async () => {
-        await Promise.all([csharp.kill9(), go.kill9()]);
-        await consul.stop();
-        await rm(folder, { recursive: true, force: true });
-      });
-      await Promise.all([csharp.ready, go.ready]);
-
-      const membership = (dialect: string) => ({
-        name: dialect,
-        dialect,
-        cluster: 'shop',
-        role: 'member',
-        listen: '127.0.0.1:0',
-        provider,
-      });
-      const provider = { consul: { url: consul.url } };
-      const file = join(folder, 'gateway.json');
-      const config = { memberships: [membership('csharp'), membership('go')], schemas: [join(PACKAGE_FOLDER, 'proto/demo')] };
-      await writeFile(file, JSON.stringify(config));
+      const rig = await Rig.forTest(t);
+      const [, go] = await Promise.all([rig.peer('csharp', 'shop', { kinds: ['Hello'] }), rig.peer(kind, 'shop', { kinds: ['Counter'] })]);
+      const memberships = ['csharp', 'go'].map((dialect) => rig.membership(dialect, { dialect, cluster: 'shop', role: 'member' }));
       const lines: string[] = [];
-      const gateway = await startGateway((await loadConfig({ file, env: {} })).config, {
-        logger: recording(lines),
-        signal: AbortSignal.timeout(60_000),
-      });
-      t.after(async () => {
-        await gateway.drain();
-        await gateway.close();
-      });
+      const gateway = await rig.gateway({ memberships }, recording(lines));
 
       const call = async (name: string, method: string, body: string) => {
         const common = { contentType: 'application/json', accept: 'application/json', headers: {}, timeoutMs: 30_000 } as const;

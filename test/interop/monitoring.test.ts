@@ -1,27 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { readFile, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { connect, headers, type NatsConnection } from 'nats';
+import { headers, type NatsConnection } from 'nats';
 import { parse } from 'yaml';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import {
-  ConsulServer,
-  eventually,
-  freePort,
-  GatewayProcess,
-  ManagedProcess,
-  NatsServer,
-  Peer,
-  skipWithout,
-} from '../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
+import { eventually, freePort, type GatewayProcess, ManagedProcess, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { makeCertificate, noOpenssl } from '../certificate.ts';
-import { TestProgram } from '../gateway/programs/fixture.ts';
+import { TestProgram } from '../gateway/programs/test-program.ts';
+import { Rig } from '../gateway/rig.ts';
 import { labelsIn, namesIn } from './prom-expression.ts';
 
 /** A span in the JSON format of OTLP. */
@@ -106,21 +96,16 @@ it('the guide shows how to see that the collector does not reply', async () => {
 
 describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () => {
   const receiver = new Receiver();
-  let folder: string;
-  let consul: ConsulServer;
-  let server: NatsServer;
+  let rig: Rig;
   let peers: Peer[];
   let gateway: GatewayProcess;
   let nats: NatsConnection;
   let calls = 0;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'protogate-monitoring-'));
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-    peers = await Promise.all([
-      Peer.start({ kind: 'csharp', cluster: 'csharp', consulUrl: consul.url, kinds: ['Counter'], flags: ['--lookup', 'activator'] }),
-      Peer.start({ kind: 'go-s', cluster: 'go', consulUrl: consul.url, kinds: ['Hello'], flags: ['--ttl', '15s'] }),
-    ]);
+    rig = await Rig.start({ jetStream: true });
+    const { folder } = rig;
+    peers = await Promise.all([rig.peer('csharp', 'csharp', { kinds: ['Counter'] }), rig.peer('go-s', 'go', { kinds: ['Hello'] })]);
     const addresses = await Promise.all(peers.map(async ({ ready }) => (await ready).address));
     // The gateway runs with the file of the guide.
     const [otel = ''] = await codeOfGuide();
@@ -129,23 +114,20 @@ describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () 
     process.env['OTEL_EXPORTER_OTLP_ENDPOINT'] = await receiver.open();
     process.env['NODE_OPTIONS'] = `--import=${join(folder, 'otel.mjs')}`;
     const names = ['csharp', 'go'] as const;
-    nats = await connect({ servers: server.url });
+    nats = rig.nats;
     await (await nats.jetstreamManager()).streams.add({ name: 'ORDERS', subjects: ['orders'] });
     const { cert, key } = makeCertificate(folder, 'gateway');
     const listen = `127.0.0.1:${await freePort()}`;
     const provider = { static: { members: [listen] } };
-    gateway = await GatewayProcess.start({
+    gateway = await rig.gatewayProcess({
       memberships: [
-        ...names.map((name) => ({
-          ...{ name, dialect: name, cluster: name, listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } },
-        })),
+        ...names.map((name) => rig.membership(name, { dialect: name })),
         // Its certificate has a metric.
         { name: 'tls', dialect: 'go', cluster: 'tls', role: 'member', listen, provider, tls: { cert, key, ca: cert } },
       ],
-      nats: { url: server.url },
-      http: { listen: '127.0.0.1:0' },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      host: moduleInCheckout('test/interop/traced-module.ts'),
+      nats: {},
+      http: {},
+      host: 'test/interop/traced-module.ts',
       federation: [{ kind: 'Hello', from: 'go', to: ['csharp'], as: 'go.Hello' }],
       programs: [{ kind: 'Slow', in: 'go' }],
       routes: names.map((membership, i) => ({
@@ -156,12 +138,8 @@ describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () 
     delete process.env['NODE_OPTIONS'];
   });
   after(async () => {
-    await nats.close();
-    await gateway?.stop();
-    await Promise.all(peers.map((peer) => peer.stop()));
-    await Promise.all([consul.stop(), server.stop()]);
+    await rig.close();
     receiver.close();
-    await rm(folder, { recursive: true });
   });
 
   /** The headers of a caller with a span, and the ids of this span. */
@@ -241,7 +219,7 @@ describe('monitoring', { skip: skipWithout('csharp', 'go-s') || noOpenssl }, () 
 
   it('traces continue in the requests to a program', async () => {
     const { traceId, spanId, traceparent } = caller();
-    const replied = new TestProgram(nats, 'actor.Slow.>').reply();
+    const replied = (await TestProgram.start(rig, 'actor.Slow.>')).reply();
     await nats.request('grain.Slow.a.Sleep', '{}', { headers: natsHeaders({ traceparent }), timeout: 30_000 });
     const [, id, parent = ''] = (await replied).headers['traceparent']?.split('-') ?? [];
     assert.equal(id, traceId);

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { type Logger, silentLogger } from '../../src/common/logger.ts';
-import { loadConfig, startGateway } from '../../src/index.ts';
-import { availablePeers, ConsulServer, eventually, Peer, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { availablePeers, eventually, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { Rig } from '../gateway/rig.ts';
 import { HERE, hasOwnNetwork, OtherMachine, UNCUT } from './two-machines.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -32,13 +28,11 @@ if (hasOwnNetwork(import.meta.url)) {
       });
       const machine = await OtherMachine.start();
       cleanups.push(() => machine.stop());
-      const consul = await ConsulServer.start({ host: UNCUT });
-      cleanups.push(() => consul.stop());
+      const rig = await Rig.start({ consul: { host: UNCUT } });
+      cleanups.push(() => rig.close());
       const start = async (kind: PeerKind, host: string, within: readonly string[]) => {
         const flags = ['--host', host, ...(kind === 'csharp' ? ['--lookup', 'activator'] : ['--ttl', '15s'])];
-        const peer = await Peer.start({ kind, cluster: kind, consulUrl: consul.url, kinds: ['Hello'], flags, within });
-        cleanups.push(() => peer.kill9());
-        return (await peer.ready).address;
+        return (await (await rig.peer(kind, kind, { kinds: ['Hello'], flags, within })).ready).address;
       };
       const cutOff = Object.fromEntries(
         await Promise.all(kinds.map(async (kind) => [kind, await start(kind, CUT_OFF, machine.within)] as const)),
@@ -47,8 +41,8 @@ if (hasOwnNetwork(import.meta.url)) {
 
       const log: string[] = [];
       const logger: Logger = { ...silentLogger, warn: (_, message) => void log.push(message), child: () => logger };
-      const gateway = await startGateway(await loadGatewayConfig(consul), { logger, signal: AbortSignal.timeout(60_000) });
-      cleanups.push(() => gateway.close());
+      const memberships = kinds.map((kind) => rig.membership(kind, { dialect: kind === 'csharp' ? 'csharp' : 'go', listen: `${HERE}:0` }));
+      const gateway = await rig.gateway({ memberships }, logger);
       const call = (membership: string, identity: string) =>
         gateway.clusters.call({
           kind: 'Hello',
@@ -79,23 +73,4 @@ if (hasOwnNetwork(import.meta.url)) {
       await eventually(() => gateway.status().ready && kinds.every((kind) => !detail(kind).includes('no reply')), TIMEOUT);
     });
   });
-}
-
-async function loadGatewayConfig(consul: ConsulServer) {
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-cut-'));
-  try {
-    const file = join(folder, 'gateway.json');
-    const memberships = kinds.map((kind) => ({
-      name: kind,
-      dialect: kind === 'csharp' ? 'csharp' : 'go',
-      cluster: kind,
-      listen: `${HERE}:0`,
-      provider: { consul: { url: consul.url } },
-    }));
-    const schemas = [fileURLToPath(new URL('../../proto/demo', import.meta.url))];
-    await writeFile(file, JSON.stringify({ memberships, schemas }));
-    return (await loadConfig({ file, env: {} })).config;
-  } finally {
-    await rm(folder, { recursive: true });
-  }
 }

@@ -1,10 +1,12 @@
 // Real C# and Go members, and a simulated Kotlin node, call a program. They also call each other through two gateways that share only NATS.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { eventually, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { chooseSome } from '../chosen.ts';
-import { ProgramSystem, type TestProgram } from '../gateway/programs/fixture.ts';
-import { addressesIn, type Reply } from './federation-fixture.ts';
+import { TestProgram } from '../gateway/programs/test-program.ts';
+import { Rig } from '../gateway/rig.ts';
+import { addressesIn, type Reply } from './hybrid-system.ts';
 import { KotlinNode } from './kotlin/kotlin-node.ts';
 
 const GO_PEERS = ['go-p2', 'go-s'] as const;
@@ -12,37 +14,35 @@ const leftOut = chooseSome(1, GO_PEERS);
 
 for (const kind of GO_PEERS) {
   describe(`programs with C# and ${kind} members`, { skip: leftOut(kind) || skipWithout('csharp', kind) }, () => {
-    let system: ProgramSystem;
+    let rig: Rig;
     let csharp: Peer;
     let go: Peer;
     let slow: TestProgram;
 
     before(async () => {
-      system = await ProgramSystem.start({});
-      const consulUrl = system.consul.url;
+      rig = await Rig.start();
       [csharp, go, slow] = await Promise.all([
-        Peer.start({ kind: 'csharp', cluster: 'dotnet', consulUrl, kinds: ['Hello'], flags: ['--lookup', 'identity'] }),
-        Peer.start({ kind, cluster: 'go', consulUrl, kinds: ['Counter', 'Failing'], flags: ['--ttl', '15s'] }),
-        system.program('actor.Slow.>'),
+        rig.peer('csharp', 'dotnet', { kinds: ['Hello'], flags: ['--lookup', 'identity'] }),
+        rig.peer(kind, 'go', { kinds: ['Counter', 'Failing'] }),
+        TestProgram.start(rig, 'actor.Slow.>'),
       ]);
-      await Promise.all([csharp.ready, go.ready]);
       const through = (prefix: string, name: string, kinds: readonly string[]) => [
         ...kinds.map((each) => ({ kind: each, in: name, subject: `${prefix}.{kind}.{identity}.{method}` })),
         { kind: 'Slow', in: name, timeout: '20s' },
       ];
       await Promise.all([
-        system.gateway('east', {
-          memberships: [system.membership('dotnet', 'csharp')],
+        rig.gateway({
+          nats: { prefix: 'east' },
+          memberships: [rig.membership('dotnet', { dialect: 'csharp' })],
           programs: through('grain', 'dotnet', ['Counter', 'Failing']),
         }),
-        system.gateway('grain', { memberships: [system.membership('go', 'go')], programs: through('east', 'go', ['Hello']) }),
+        rig.gateway({ nats: { prefix: 'grain' }, memberships: [rig.membership('go')], programs: through('east', 'go', ['Hello']) }),
       ]);
       for (const peer of [csharp, go]) await eventually(async () => (await addressesIn(peer)).length === 2, { timeoutMs: 60_000 });
     });
     after(async () => {
       assert.deepEqual([csharp.errorLines, go.errorLines], [[], []]);
-      await Promise.all([csharp.kill9(), go.kill9()]);
-      await system.close();
+      await rig.close();
     });
 
     /** Uses the names that the code generator of the peer gives the kinds. */
@@ -73,7 +73,7 @@ for (const kind of GO_PEERS) {
     it('a slow program gets the request once, although C# sends it again after 5 s', async () => {
       const called = call(csharp, 'Slow', 'SleepRequest');
       const request = await slow.next();
-      await eventually(() => system.logger.lines.some(({ message }) => message === 'dropped a duplicate request'), { timeoutMs: 15_000 });
+      await eventually(() => rig.logger.lines.some(({ message }) => message === 'dropped a duplicate request'), { timeoutMs: 15_000 });
       request.reply();
       assert.equal((await called).type, 'hello.Empty');
       const [, { text }] = await Promise.all([call(csharp, 'Slow', 'SleepRequest', { millis: 1 }), slow.reply()]);
@@ -83,11 +83,12 @@ for (const kind of GO_PEERS) {
 }
 
 it('a Kotlin node calls a program in its own membership, and one in another cluster', async (t) => {
-  const [system, node] = await Promise.all([ProgramSystem.start({}), KotlinNode.start({ kinds: {} })]);
-  t.after(() => Promise.all([node.kill(), system.close()]));
-  const program = await system.program('actor.Hello.>');
-  const { addresses } = await system.gateway('grain', {
-    memberships: [system.membership('kotlin', 'classic'), system.membership('go', 'go')],
+  const [rig, node] = await Promise.all([Rig.forTest(t), KotlinNode.start({ kinds: {} })]);
+  t.after(() => node.kill());
+  const program = await TestProgram.start(rig, 'actor.Hello.>');
+  const { addresses } = await rig.gateway({
+    nats: { prefix: 'grain' },
+    memberships: [rig.membership('kotlin', { dialect: 'classic' }), rig.membership('go')],
     programs: ['kotlin', 'go'].map((name) => ({ kind: 'Hello', in: name })),
     federation: [{ kind: 'Hello', from: 'go', to: ['kotlin'], as: 'go.Hello' }],
   });

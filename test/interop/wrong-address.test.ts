@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { silentLogger } from '../../src/common/logger.ts';
-import { loadConfig, type RunningGateway, startGateway } from '../../src/index.ts';
+import type { RunningGateway } from '../../src/index.ts';
 import { ConsulServer, eventually, freePort, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { fixed } from '../../src/member/providers/static/index.ts';
+import { Rig } from '../gateway/rig.ts';
 import { hello } from '../member/remote/nodes.ts';
 import { RecordedNetwork } from '../member/replay/harness.ts';
 
@@ -44,43 +41,24 @@ class Load {
 
 // If a member in the member list cannot be reached, C# members with PartitionIdentity activate no new actors.
 describe('C# members with PartitionIdentity while gateways advertise wrong addresses', { skip: skipWithout('csharp') }, () => {
-  let server: ConsulServer;
-  let folder: string;
+  let rig: Rig;
   let peers: readonly Peer[];
   before(async () => {
-    [server, folder] = await Promise.all([ConsulServer.start(), mkdtemp(join(tmpdir(), 'protogate-address-'))]);
-    const start = () =>
-      Peer.start({ kind: 'csharp', cluster: 'orders', consulUrl: server.url, kinds: ['Hello'], flags: ['--lookup', 'identity'] });
+    rig = await Rig.start();
+    const start = () => rig.peer('csharp', 'orders', { kinds: ['Hello'], flags: ['--lookup', 'identity'] });
     peers = await Promise.all([start(), start()]);
-    for (const peer of peers) await peer.ready;
     for (const peer of peers) {
       const hasConsensus = async () => (await peer.call<{ topologyConsensus: { reached: boolean } }>('state')).topologyConsensus.reached;
       await eventually(async () => (await members(peer)) === 2 && hasConsensus(), TIMEOUT);
     }
   });
-  after(async () => {
-    await Promise.all(peers.map((peer) => peer.stop()));
-    await server.stop();
-    await rm(folder, { recursive: true });
-  });
+  after(() => rig.close());
 
   const members = async (peer: Peer) => (await peer.call<{ members: unknown[] }>('members')).members.length;
 
-  async function start(advertise?: string): Promise<RunningGateway> {
-    const file = join(folder, 'gateway.json');
-    const provider = { consul: { url: server.url } };
-    const membership = {
-      name: 'dotnet',
-      dialect: 'csharp',
-      cluster: 'orders',
-      role: 'member',
-      lookup: 'partition-identity',
-      listen: '127.0.0.1:0',
-      provider,
-    };
-    await writeFile(file, JSON.stringify({ memberships: [{ ...membership, ...(advertise === undefined ? {} : { advertise }) }] }));
-    const { config } = await loadConfig({ file, env: {} });
-    return startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
+  function start(advertise?: string): Promise<RunningGateway> {
+    const settings = { dialect: 'csharp', cluster: 'orders', role: 'member', lookup: 'partition-identity', advertise };
+    return rig.gateway({ memberships: [rig.membership('dotnet', settings)], schemas: [] });
   }
 
   it('keep activating new identities', async () => {

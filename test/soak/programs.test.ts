@@ -7,7 +7,7 @@ import { isRetryable, toError } from '../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 import { ConsulServer, eventually, GatewayProcess, ManagedProcess, NatsServer, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
-import { addressesIn } from '../interop/federation-fixture.ts';
+import { addressesIn } from '../interop/hybrid-system.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
 const [CALLS, IDENTITIES] = IS_SOAK ? [100_000, 1000] : [2000, 20];

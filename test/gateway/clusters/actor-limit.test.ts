@@ -2,16 +2,17 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { headers } from 'nats';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { startSmallGateway } from '../small-gateway.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
 it('a call over NATS fails with SHED if the gateway has reached limits.activations', async (context) => {
-  const { client } = await startSmallGateway(context, { host: 'test/gateway/hanging-module.ts', limits: { activations: 1 } });
+  const rig = await Rig.forTest(context);
+  await rig.gateway({ nats: {}, host: 'test/gateway/hanging-module.ts', limits: { activations: 1 } });
   const typed = headers();
   typed.set('Grain-Type', 'hello.HelloRequest');
   const ask = async (identity: string) => {
-    const answer = await client.request(`grain.Sluggish.${identity}.-`, '{}', { headers: typed, timeout: 30_000 });
+    const answer = await rig.nats.request(`grain.Sluggish.${identity}.-`, '{}', { headers: typed, timeout: 30_000 });
     const { retryable, message } = answer.headers?.has('Grain-Error') ? answer.json<{ retryable: boolean; message: string }>() : {};
     return {
       code: answer.headers?.get('Grain-Error') ?? '',

@@ -1,56 +1,33 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
-import { join } from 'node:path';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtogateError } from '../../../src/common/errors.ts';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { RunningGateway } from '../../../src/gateway/contract.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
-import { ConsulServer, eventually, freePort } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
 import { openRaw } from '../../member/remote/raw-peer.ts';
+import { Rig } from '../rig.ts';
+
+const rig = await Rig.forFile();
 
 /** An eviction is permanent for a member id, because every C# and Go member keeps a list of blocked ids (cluster.md §12.1 rule 7). */
 describe('a gateway', () => {
-  let consul: ConsulServer;
-  let forwarder: Server;
   const gateways: RunningGateway[] = [];
   const self = (gateway: RunningGateway) => gateway.clusters.members().find((member) => member.self);
 
   before(async () => {
-    consul = await ConsulServer.start();
-    const ports = await Promise.all([freePort(), freePort()]);
+    const port = await freePort();
     // As in Docker, the first gateway is reached at another port than it listens on.
-    forwarder = createServer((socket) => void pipeline(socket, connect(ports[0]), socket, () => {})).listen(0, '127.0.0.1');
+    const forwarder = createServer((socket) => void pipeline(socket, connect(port), socket, () => {})).listen(0, '127.0.0.1');
     await once(forwarder, 'listening');
-    const advertised = (forwarder.address() as AddressInfo).port;
-    for (let i = 0; i < 2; i++) {
-      const settings = [
-        'memberships.0.name=m',
-        'memberships.0.dialect=csharp',
-        'memberships.0.cluster=evictions',
-        'memberships.0.role=member',
-        `memberships.0.listen=127.0.0.1:${ports[i]}`,
-        ...(i === 0 ? [`memberships.0.advertise=127.0.0.1:${advertised}`] : []),
-        `memberships.0.provider.consul.url=${consul.url}`,
-        `schemas.0=${join(PACKAGE_FOLDER, 'proto/demo')}`,
-        ...(i === 1 ? [`host=${moduleInCheckout('demo/host.ts')}`] : []),
-      ];
-      const { config } = await loadConfig({ env: {}, settings });
-      gateways.push(await startGateway(config, { logger: silentLogger, signal: new AbortController().signal }));
-    }
+    rig.after(() => forwarder.close());
+    const addresses = { listen: `127.0.0.1:${port}`, advertise: `127.0.0.1:${(forwarder.address() as AddressInfo).port}` };
+    const membership = rig.membership('evictions', { dialect: 'csharp', role: 'member' });
+    gateways.push(await rig.gateway({ memberships: [{ ...membership, ...addresses }] }));
+    gateways.push(await rig.gateway({ memberships: [{ ...membership, listen: `127.0.0.1:${await freePort()}` }], host: 'demo/host.ts' }));
     await eventually(() => gateways.every((gateway) => gateway.clusters.members().length === 2));
-  });
-  after(async () => {
-    await Promise.all(gateways.map((gateway) => gateway.drain()));
-    await Promise.all(gateways.map((gateway) => gateway.close()));
-    await consul.stop();
-    forwarder.close();
   });
 
   const rejoins = async (gateway: RunningGateway, former: string) => {
@@ -93,7 +70,7 @@ describe('a gateway', () => {
     const gateway = gateways[0] as RunningGateway;
     const { id, address } = self(gateway) as { id: string; address: string };
     const service = `evictions-${id}@${address}`;
-    const removed = await fetch(`${consul.url}/v1/agent/service/deregister/${service}`, { method: 'PUT' });
+    const removed = await fetch(`${rig.consul.url}/v1/agent/service/deregister/${service}`, { method: 'PUT' });
     assert.equal(removed.status, 200);
     const waiting = eventually(() => !gateway.status().ready).then(() => greet(gateway, 30_000));
     const codes = await codesUntil(gateway, rejoins(gateway, id));

@@ -1,12 +1,10 @@
 // Regression: a hundred invalid bodies of 1 MB blocked the event loop for 0.3 s or more each. The NATS server disconnected the gateway as a
 // slow consumer, and the cluster evicted it.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { connect } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../rig.ts';
 
 const MB = 1_000_000;
 const BODIES = [
@@ -17,21 +15,11 @@ const BODIES = [
 ].map((text) => Buffer.from(text));
 
 it('during a flood of large bodies, a gateway keeps its NATS connection and its membership, and replies to other callers', async (context) => {
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
-  const provider = { consul: { url: consul.url } };
-  const membership = { name: 'm', dialect: 'go', cluster: 'c', role: 'member', listen: '127.0.0.1:0', provider };
-  const host = await GatewayProcess.start({ memberships: [membership], host: moduleInCheckout('demo/host.ts') });
-  const gateway = await GatewayProcess.start({
-    memberships: [membership],
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-  });
-  const [normalClient, floodingClient] = await Promise.all([connect({ servers: server.url }), connect({ servers: server.url })]);
-  context.after(async () => {
-    await Promise.all([normalClient.close(), floodingClient.close(), gateway.stop(), host.stop()]);
-    await Promise.all([consul.stop(), server.stop()]);
-  });
+  const rig = await Rig.forTest(context);
+  const memberships = [rig.membership('m', { role: 'member' })];
+  await rig.gatewayProcess({ memberships, host: 'demo/host.ts', schemas: [] });
+  const gateway = await rig.gatewayProcess({ memberships, nats: {}, http: {} });
+  const [normalClient, floodingClient] = [rig.nats, await rig.connect()];
 
   let ended = false;
   const replies = Array.from({ length: 100 }, (_, i) =>
@@ -51,7 +39,7 @@ it('during a flood of large bodies, a gateway keeps its NATS connection and its 
     [],
   );
   assert.deepEqual(
-    server.log.filter((line) => /slow consumer/i.test(line)),
+    rig.server.log.filter((line) => /slow consumer/i.test(line)),
     [],
   );
   assert.deepEqual(

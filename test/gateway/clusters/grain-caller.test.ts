@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
@@ -11,8 +8,6 @@ import { type NatsConnection as Client, connect } from 'nats';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { ProtogateError } from '../../../src/common/errors.ts';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { AnyCall, GrainCall, KindInfo } from '../../../src/gateway/api/cluster-client.ts';
 import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
@@ -22,20 +17,18 @@ import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { KindUnresponsive } from '../../../src/gateway/clusters/unresponsive-kinds.ts';
 import type { LimitsConfig } from '../../../src/gateway/config/index.ts';
 import type { Offer } from '../../../src/gateway/federation/offers.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { errorResponse } from '../../../src/gateway/http-api/http-error.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
 import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { EncodedMessage } from '../../../src/member/actor/index.ts';
 import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
+import { startInProcess, staticMembership } from '../in-process.ts';
 import { callerOf, hosting, noFederation } from '../kinds.ts';
 import { grainBridge } from '../nats-api/echo-client.ts';
 import { withFolder } from '../schemas/shop.ts';
@@ -606,22 +599,8 @@ it('logs the bug when the last attempt of a stream message fails because of it',
 });
 
 it('puts large requests and large replies into the same queue, which handles each in its own turn of the event loop', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-turns-'));
-  const file = join(folder, 'gateway.json');
-  const provider = { static: { members: ['127.0.0.1:1'] } };
-  const settings = {
-    memberships: [{ name: 'm', dialect: 'go', cluster: 'c', listen: '127.0.0.1:0', provider }],
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-    host: moduleInCheckout('test/gateway/echo-module.ts'),
-  };
-  await writeFile(file, JSON.stringify(settings));
-  const { config } = await loadConfig({ file, env: {} });
-  const gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-  t.after(async () => {
-    await gateway.close();
-    await rm(folder, { recursive: true });
-  });
+  const memberships = [staticMembership(['127.0.0.1:1'])];
+  const gateway = await startInProcess(t, { memberships, http: {}, host: 'test/gateway/echo-module.ts' });
   const next = t.mock.method(Turns.prototype, 'next');
   const headers = { 'content-type': 'application/json', 'grain-type': 'hello.HelloRequest' };
   const body = JSON.stringify({ name: 'x'.repeat(LARGE_BODY_BYTES + 1) });

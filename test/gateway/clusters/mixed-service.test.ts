@@ -1,39 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Cluster, consul, type LookupName, loadConfig, startGateway } from '../../../src/index.ts';
-import { ConsulServer } from '../../../src/kit/testkit/index.ts';
-import { recordingLogger } from '../nats-api/echo-client.ts';
+import type { LookupName } from '../../../src/index.ts';
+import { Rig } from '../rig.ts';
 
 /** Starts a gateway with a C# and a Go membership in the Consul service `shop`. @param lookup lookup of an existing C# member; default: none */
 async function start(t: TestContext, lookup?: LookupName) {
-  const [server, folder] = await Promise.all([ConsulServer.start(), mkdtemp(join(tmpdir(), 'protogate-mixed-'))]);
-  const provider = { consul: { url: server.url } };
-  const members =
-    lookup === undefined ? [] : [new Cluster({ dialect: 'csharp', cluster: 'shop', lookup, provider: consul({ url: server.url }) })];
-  const file = join(folder, 'gateway.json');
-  const memberships = ['go', 'csharp'].map((dialect) => ({
-    name: dialect,
-    dialect,
-    cluster: 'shop',
-    role: 'member',
-    listen: '127.0.0.1:0',
-    provider,
-  }));
-  await writeFile(file, JSON.stringify({ memberships }));
-  t.after(async () => {
-    await Promise.all(members.map((member) => member.leave()));
-    await server.stop();
-    await rm(folder, { recursive: true, force: true });
-  });
-  for (const member of members) await member.join();
-  const { config } = await loadConfig({ file, env: {} });
-  const gateway = await startGateway(config, { logger: recordingLogger(), signal: AbortSignal.timeout(60_000) });
-  const { memberships: statuses } = gateway.status();
-  await gateway.close();
-  return statuses;
+  const rig = await Rig.forTest(t);
+  if (lookup !== undefined) await rig.join('shop', { dialect: 'csharp', lookup });
+  const memberships = ['go', 'csharp'].map((dialect) => rig.membership(dialect, { dialect, cluster: 'shop', role: 'member' }));
+  return (await rig.gateway({ memberships, schemas: [] })).status().memberships;
 }
 
 for (const [others, lookup] of [['there are no other members'], ['all C# members use PartitionActivator', 'partition-activator']] as const)

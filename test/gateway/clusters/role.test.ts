@@ -1,35 +1,16 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { startInProcess, staticMembership } from '../in-process.ts';
 
 /** Starts a gateway that is alone in its cluster, and returns its status. */
 async function start(t: TestContext, role: string | undefined, sections: object = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-role-'));
-  t.after(() => rm(folder, { recursive: true, force: true }));
   const listen = `127.0.0.1:${await freePort()}`;
-  const membership = {
-    name: 'm',
-    dialect: 'csharp',
-    cluster: 'c',
-    listen,
-    provider: { static: { members: [listen] } },
-    ...(role && { role }),
-  };
-  const file = join(folder, 'gateway.json');
-  await writeFile(file, JSON.stringify({ memberships: [membership], ...sections }));
-  const { config } = await loadConfig({ file, env: {} });
-  const gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-  t.after(() => gateway.close());
+  const memberships = [staticMembership([listen], { dialect: 'csharp', cluster: 'c', listen, role })];
+  const gateway = await startInProcess(t, { memberships, schemas: [], ...sections });
   return () => gateway.status().memberships['m']?.detail ?? '';
 }
-const host = moduleInCheckout('demo/host.ts');
+const host = 'demo/host.ts';
 
 describe('the role of a gateway', () => {
   it('is client if it hosts nothing, else member', async (t) => {

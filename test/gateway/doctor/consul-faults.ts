@@ -12,14 +12,14 @@ const member = { role: 'member' };
 
 async function proxied(system: TestSystem, reply: ConsulReply, part: object = {}): Promise<object> {
   const proxy = await ConsulProxy.start(system.consul.url);
-  system.later(() => proxy.stop());
+  system.after(() => proxy.stop());
   proxy.fault = reply;
   return system.config([system.membership(system.name(), { ...consulAt(proxy.url), ...part })]);
 }
 
 /** Uses the Consul server that requires tokens. The token has these rules. */
 export async function restricted(system: TestSystem, rules: (cluster: string) => string | undefined, part: object = {}): Promise<object> {
-  const consul = await system.servers.withTokens();
+  const consul = system.withTokens;
   const cluster = system.name();
   const text = rules(cluster);
   let token: string | undefined;
@@ -55,7 +55,7 @@ export const CONSUL_FAULTS: readonly Fault[] = [
     remedy: /http_max_conns_per_client/,
     build: async (system) => {
       const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-      system.later(() => server.close());
+      system.after(() => server.close());
       await once(server, 'listening');
       return system.config([system.membership(system.name(), consulAt(`http://127.0.0.1:${(server.address() as AddressInfo).port}`))]);
     },
@@ -84,7 +84,7 @@ export const CONSUL_FAULTS: readonly Fault[] = [
     code: 'PG201',
     words: /Consul at \S+: ACL not found/,
     build: async (system) => {
-      const { url } = await system.servers.withTokens();
+      const { url } = system.withTokens;
       return system.config([system.membership(system.name(), consulAt(url, '6f1c9b46-0000-4000-8000-00000000ffff'))]);
     },
   },
@@ -142,7 +142,7 @@ export const CONSUL_FAULTS: readonly Fault[] = [
       const { memberId: id, address } = await system.member(cluster, ['Hello'], { provider: fixed({ members: [] }) });
       await system.register(cluster, Number(address.split(':')[1]), { id, Check: { CheckID: id, TTL: '200ms' } });
       const timer = setInterval(() => system.put(`agent/check/pass/${id}`).catch(() => {}), 500);
-      system.later(() => clearInterval(timer));
+      system.after(() => clearInterval(timer));
       await sleep(2000);
       return system.config([system.membership(cluster)]);
     },
@@ -168,7 +168,7 @@ export const CONSUL_FAULTS: readonly Fault[] = [
     words: /the check "Node Maintenance Mode" of the node \S+ is critical/,
     build: async (system) => {
       const consul = await ConsulServer.start();
-      system.later(() => consul.stop());
+      system.after(() => consul.stop());
       await system.put('agent/maintenance?enable=true&reason=kernel+update', undefined, consul.url);
       await eventually(async () => (await (await fetch(`${consul.url}/v1/health/node/protogate`)).text()).includes('kernel update'));
       return system.config([system.membership(system.name(), { ...consulAt(consul.url), ...member })]);
@@ -203,7 +203,7 @@ export const CONSUL_FAULTS: readonly Fault[] = [
     skip: skipWithout('go-p', 'go-s'),
     build: async (system) => {
       const cluster = system.name();
-      await Promise.all([system.peer('go-p', cluster), system.peer('go-s', cluster)]);
+      await Promise.all([system.helloPeer('go-p', cluster), system.helloPeer('go-s', cluster)]);
       return system.config([system.membership(cluster)]);
     },
   },

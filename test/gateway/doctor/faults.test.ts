@@ -1,20 +1,17 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, describe, it } from 'node:test';
 import { formatReport } from '../../../src/cli/doctor-text.ts';
-import { silentLogger } from '../../../src/common/logger.ts';
 import type { CheckResult, DoctorReport, Subject } from '../../../src/gateway/doctor/check.ts';
 import { CHECKS, examine } from '../../../src/gateway/doctor/doctor.ts';
-import { loadConfig, startGateway } from '../../../src/index.ts';
-import { eventually } from '../../../src/kit/testkit/index.ts';
+import { ConsulServer, eventually } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../rig.ts';
 import { CONSUL_FAULTS } from './consul-faults.ts';
 import { diagnose } from './diagnose.ts';
 import { HEALTHY_SYSTEMS, hostingGateway } from './healthy-systems.ts';
 import { KIND_FAULTS } from './kind-faults.ts';
 import { MACHINE_FAULTS } from './machine-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
-import { type Fault, type Healthy, TestServers, TestSystem } from './test-system.ts';
+import { type Fault, type Healthy, MANAGEMENT_TOKEN, TestSystem } from './test-system.ts';
 
 const FAULTS: readonly Fault[] = [...MACHINE_FAULTS, ...CONSUL_FAULTS, ...MEMBER_FAULTS, ...KIND_FAULTS];
 /** These checks describe the machine that runs the tests: its Node.js release, its load and its CPU limit. */
@@ -26,23 +23,22 @@ function firstLineOf(checks: readonly CheckResult[]): string {
   return formatReport({ ok: false, version: '', at: 0, checks }, options).split('\n')[0]!;
 }
 
+const [servers, withTokens] = await Promise.all([
+  Rig.forFile({ jetStream: true }),
+  ConsulServer.start({ managementToken: MANAGEMENT_TOKEN }),
+]);
+
 describe('protogate doctor', { concurrency: 6 }, () => {
-  let servers: TestServers;
   const ended: Promise<void>[] = [];
-  before(async () => {
-    servers = await TestServers.start();
-  });
-  after(async () => {
-    await Promise.all(ended);
-    await servers.stop();
-  });
+  servers.after(() => withTokens.stop());
+  after(() => Promise.all(ended));
 
   /** Repeats the checks, because other tests can keep the machine busy. */
   async function untilFound(
     { build, check }: Healthy & Partial<Fault>,
     isRight: (checks: readonly CheckResult[]) => boolean,
   ): Promise<readonly CheckResult[]> {
-    const system = new TestSystem(servers);
+    const system = new TestSystem(servers, withTokens);
     try {
       const config = await build(system);
       for (let run = 1; ; run++) {
@@ -56,7 +52,7 @@ describe('protogate doctor', { concurrency: 6 }, () => {
       }
     } finally {
       // Members need some seconds to leave. The next case does not wait for them.
-      ended.push(system.end());
+      ended.push(system.close());
     }
   }
 
@@ -75,11 +71,7 @@ describe('protogate doctor', { concurrency: 6 }, () => {
 
   /** Starts a gateway, and returns a function that runs the checks in it. */
   async function startIn(system: TestSystem, config: object): Promise<() => Promise<DoctorReport['checks']>> {
-    const file = join(servers.folder, `${system.name()}.json`);
-    writeFileSync(file, JSON.stringify({ ...config, http: { listen: '127.0.0.1:0' } }));
-    const loaded = await loadConfig({ file, env: {} });
-    const gateway = await startGateway(loaded.config, { logger: silentLogger, signal: new AbortController().signal });
-    system.later(() => gateway.close());
+    const gateway = await system.gateway({ schemas: [], ...config, http: {} });
     return async () => ((await (await fetch(`http://${gateway.addresses.http}/v1/doctor`)).json()) as DoctorReport).checks;
   }
 
@@ -87,7 +79,7 @@ describe('protogate doctor', { concurrency: 6 }, () => {
     checks.filter(({ code, status }) => CODES.includes(code) && ['warning', 'error'].includes(status));
 
   it('finds nothing in a running gateway that hosts all actors, and names no cluster that it has joined', async () => {
-    const system = new TestSystem(servers);
+    const system = new TestSystem(servers, withTokens);
     try {
       const [home, callers] = [system.name(), system.name()];
       const runChecks = await startIn(system, hostingGateway(system, home, callers));
@@ -102,12 +94,12 @@ describe('protogate doctor', { concurrency: 6 }, () => {
         for (const { detail = '' } of hints) assert.doesNotMatch(detail, new RegExp(`: .*\\b(${home}|${callers})\\b`));
       });
     } finally {
-      ended.push(system.end());
+      ended.push(system.close());
     }
   });
 
   it('finds nothing in a running gateway that is a member, and then what it logs', async () => {
-    const system = new TestSystem(servers);
+    const system = new TestSystem(servers, withTokens);
     const cluster = system.name();
     await system.member(cluster, ['Hello']);
     const runChecks = await startIn(system, system.config([system.membership(cluster, { role: 'member' })]));
@@ -126,7 +118,7 @@ describe('protogate doctor', { concurrency: 6 }, () => {
         assert.match(firstLineOf(checks), /contains C# and Go members/, 'the checks are more precise than the log');
       });
     } finally {
-      ended.push(system.end());
+      ended.push(system.close());
     }
   });
 

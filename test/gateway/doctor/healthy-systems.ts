@@ -12,7 +12,7 @@ export function hostingGateway(system: TestSystem, home: string, callers: string
   return system.config([system.membership(home), system.membership(callers, csharp)], {
     host: { module: moduleInCheckout('test/gateway/doctor/hello-module.ts'), in: home },
     // Other cases run gateways for other clusters.
-    nats: { url: system.servers.nats.url, prefix: `grain-${home}` },
+    nats: { url: system.server.url, prefix: `grain-${home}` },
     routes: [{ subject: `${home}.*`, kind: 'Hello', identity: '$1', method: 'SayHello' }],
     federation: [{ kind: 'Hello', from: home, to: [callers], as: 'shop.Greeter' }],
   });
@@ -32,7 +32,7 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     skip: skipWithout('go-p'),
     build: async (system) => {
       const cluster = system.name();
-      await Promise.all([system.peer('go-p', cluster), system.member(cluster, ['Counter'])]);
+      await Promise.all([system.helloPeer('go-p', cluster), system.member(cluster, ['Counter'])]);
       return system.config([system.membership(cluster)]);
     },
   },
@@ -58,7 +58,7 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     skip: skipWithout('go-s'),
     build: async (system) => {
       const cluster = system.name();
-      await system.peer('go-s', cluster);
+      await system.helloPeer('go-s', cluster);
       return system.config([system.membership(cluster)]);
     },
   },
@@ -67,7 +67,7 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     skip: skipWithout('csharp'),
     build: async (system) => {
       const cluster = system.name();
-      await system.peer('csharp', cluster);
+      await system.helloPeer('csharp', cluster);
       return system.config([system.membership(cluster, csharp)]);
     },
   },
@@ -105,7 +105,7 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
       const [home, callers] = [system.name(), system.name()];
       await system.member(callers, ['hello.Counter'], csharp);
       return system.config([system.membership(home), system.membership(callers, csharp)], {
-        nats: { url: system.servers.nats.url, prefix: `grain-${home}` },
+        nats: { url: system.server.url, prefix: `grain-${home}` },
         programs: [{ kind: 'Hello', in: home }],
         federation: [{ kind: 'Hello', from: home, to: [callers] }],
       });
@@ -124,7 +124,7 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     skip: noOpenssl,
     build: async (system) => {
       const cluster = system.name();
-      const { cert, key } = makeCertificate(system.servers.folder, cluster, 90);
+      const { cert, key } = makeCertificate(system.folder, cluster, 90);
       const pem = pemOf({ cert, key });
       await system.member(cluster, ['Hello'], { remote: { tls: { ...pem, ca: pem.cert } } });
       return system.config([system.membership(cluster, { tls: { cert, key, ca: cert } })]);
@@ -143,12 +143,12 @@ export const HEALTHY_SYSTEMS: readonly Healthy[] = [
     build: async (system) => {
       const cluster = system.name();
       await system.member(cluster, ['Hello']);
-      const client = await connect({ servers: system.servers.nats.url });
-      system.later(() => client.close());
+      const client = await connect({ servers: system.server.url });
+      system.after(() => client.close());
       await (await client.jetstreamManager()).streams.add({ name: 'GREETINGS', subjects: ['greetings.*'] });
       const route = { subject: 'greetings.*', kind: 'Hello', identity: '$1', method: 'SayHello' };
       return system.config([system.membership(cluster)], {
-        nats: { url: system.servers.nats.url },
+        nats: { url: system.server.url },
         http: { listen: '127.0.0.1:0' },
         routes: [{ ...route, subject: 'hello.*' }],
         streams: [{ stream: 'GREETINGS', durable: 'gateway', route }],

@@ -50,7 +50,7 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     words: /another process uses the port of 127.0.0.1:\d+/,
     build: async (system) => {
       const server = createServer().listen(0, '127.0.0.1');
-      system.later(() => server.close());
+      system.after(() => server.close());
       await once(server, 'listening');
       return withMember(system, { listen: `127.0.0.1:${(server.address() as AddressInfo).port}` });
     },
@@ -61,7 +61,7 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     words: /the certificate .* expired/,
     skip: noOpenssl,
     build: (system) => {
-      const { cert, key } = makeCertificate(system.servers.folder, 'expired', -1);
+      const { cert, key } = makeCertificate(system.folder, 'expired', -1);
       return withMember(system, { tls: { cert, key, ca: cert } });
     },
   },
@@ -77,7 +77,7 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     words: /ORDERS/,
     build: (system) => {
       const route = { kind: 'Hello', identity: '$1', method: 'SayHello', subject: 'orders.*' };
-      return withMember(system, {}, { nats: { url: system.servers.nats.url }, streams: [{ stream: 'ORDERS', durable: 'gateway', route }] });
+      return withMember(system, {}, { nats: { url: system.server.url }, streams: [{ stream: 'ORDERS', durable: 'gateway', route }] });
     },
   },
 ];

@@ -21,7 +21,10 @@ async function listedBy(peer: Peer): Promise<readonly string[]> {
 /** Stops a Go member for longer than its TTL of 3 s. The other one blocks it permanently. */
 async function withBlockedMember(system: TestSystem, kind: 'go-p' | 'go-s'): Promise<object> {
   const cluster = system.name();
-  const [healthy, blocked] = await Promise.all([system.peer(kind, cluster, '--ttl', '30s'), system.peer(kind, cluster, '--ttl', '2s')]);
+  const [healthy, blocked] = await Promise.all([
+    system.helloPeer(kind, cluster, '--ttl', '30s'),
+    system.helloPeer(kind, cluster, '--ttl', '2s'),
+  ]);
   const { memberId } = await blocked.ready;
   const timeout = { timeoutMs: 60_000 };
   for (const peer of [healthy, blocked]) await eventually(async () => (await listedBy(peer)).length === 2, timeout);
@@ -51,7 +54,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     build: async (system) => {
       const cluster = system.name();
       const server = createServer().listen(0, '127.0.0.1');
-      system.later(() => server.close());
+      system.after(() => server.close());
       await new Promise((resolve) => server.once('listening', resolve));
       await system.member(cluster, ['Hello']);
       await system.register(cluster, (server.address() as { port: number }).port);
@@ -66,7 +69,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     skip: noOpenssl,
     build: async (system) => {
       const cluster = system.name();
-      const [own, others] = [cluster, `${cluster}-others`].map((name) => makeCertificate(system.servers.folder, name, 90));
+      const [own, others] = [cluster, `${cluster}-others`].map((name) => makeCertificate(system.folder, name, 90));
       const pem = pemOf(others!);
       await system.member(cluster, ['Hello'], { remote: { tls: { ...pem, ca: pem.cert } } });
       return system.config([system.membership(cluster, { tls: { ...own, ca: own!.cert } })]);
@@ -136,7 +139,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     skip: noOpenssl,
     build: async (system) => {
       const cluster = system.name();
-      const pem = pemOf(makeCertificate(system.servers.folder, cluster));
+      const pem = pemOf(makeCertificate(system.folder, cluster));
       await system.member(cluster, ['Hello'], { remote: { tls: { ...pem, ca: pem.cert } } });
       return system.config([system.membership(cluster)]);
     },
@@ -148,7 +151,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
     skip: noOpenssl,
     build: async (system) => {
       const cluster = system.name();
-      const { cert, key } = makeCertificate(system.servers.folder, cluster);
+      const { cert, key } = makeCertificate(system.folder, cluster);
       await system.member(cluster, ['Hello']);
       return system.config([system.membership(cluster, { tls: { cert, key, ca: cert } })]);
     },

@@ -1,44 +1,30 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
-import { connect, type JetStreamManager, type NatsConnection } from 'nats';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { describe, it } from 'node:test';
 import { CHECKS, examine } from '../../../src/gateway/doctor/doctor.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { Cluster } from '../../../src/member/cluster/index.ts';
-import { consul as consulProvider } from '../../../src/member/providers/consul/index.ts';
+import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { DEMO_SCHEMAS } from '../in-process.ts';
+import { Rig } from '../rig.ts';
 import { diagnose, openFrom } from './diagnose.ts';
 
 const DAY_S = 24 * 60 * 60;
 
-describe('the checks of NATS', () => {
-  let consul: ConsulServer;
-  let server: NatsServer;
-  let client: NatsConnection;
-  let manager: JetStreamManager;
-  let folder: string;
-  before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'protogate-doctor-nats-'));
-    const permissions = join(folder, 'nats.conf');
-    const users = `{ user: all, password: all }, { user: some, password: some, permissions: { subscribe: "_INBOX.>" } }`;
-    writeFileSync(permissions, `max_payload: 65536\nauthorization { users: [ ${users} ] }`);
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true, flags: ['--config', permissions] })]);
-    client = await connect({ servers: server.url, user: 'all', pass: 'all' });
-    manager = await client.jetstreamManager();
-  });
-  after(async () => {
-    await client.close();
-    await Promise.all([consul.stop(), server.stop()]);
-    rmSync(folder, { recursive: true });
-  });
+const USERS = '{ user: all, password: all }, { user: some, password: some, permissions: { subscribe: "_INBOX.>" } }';
 
-  const urlFor = (user: string) => server.url.replace('//', `//${user}:${user}@`);
+const rig = await Rig.forFile({
+  jetStream: true,
+  natsConfig: `max_payload: 65536\nauthorization { users: [ ${USERS} ] }`,
+  client: { user: 'all', pass: 'all' },
+});
+const { server, nats: client, folder } = rig;
+const manager = await client.jetstreamManager();
+
+describe('the checks of NATS', () => {
+  const urlFor = (user: string) => rig.natsUrl(user, user);
   const limits = { maxPayload: '64KiB' };
   const config = (more: object = {}, nats: object = {}) => ({
-    memberships: [{ name: 'm', dialect: 'go', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
+    memberships: [rig.membership()],
     nats: { url: urlFor('all'), ...nats },
     limits,
     ...more,
@@ -48,12 +34,7 @@ describe('the checks of NATS', () => {
 
   it('find nothing in a healthy system', async (t) => {
     await manager.streams.add({ name: 'HEALTHY', subjects: ['healthy.>'] });
-    const member = new Cluster({
-      ...{ cluster: 'c', dialect: 'go', logger: silentLogger, provider: consulProvider({ url: consul.url }) },
-      kinds: [{ names: 'K', create: () => ({ receive() {} }) }],
-    });
-    t.after(() => member.leave());
-    await member.join();
+    await rig.sharedWith(t).join('m', { kinds: [{ names: 'K', create: () => ({ receive() {} }) }] });
     const schema = join(folder, 'k.proto');
     writeFileSync(schema, 'syntax = "proto3"; service K {}');
     assert.deepEqual(await diagnose(config({ streams: [stream('HEALTHY')], http: { listen: '127.0.0.1:0' }, schemas: [schema] })), []);
@@ -131,7 +112,7 @@ describe('the checks of NATS', () => {
     t.after(() => withoutJetStream.stop());
     await client.jetstream().views.kv('BRIEF', { ttl: 60_000 });
     const titlesFor = (state: object, nats = {}) =>
-      titlesOf(config({ schemas: [join(PACKAGE_FOLDER, 'proto/demo')], programs: [{ kind: 'Hello', in: 'm', state }] }, nats), 'PG507');
+      titlesOf(config({ schemas: [DEMO_SCHEMAS], programs: [{ kind: 'Hello', in: 'm', state }] }, nats), 'PG507');
     assert.deepEqual([await titlesFor({ bucket: 'NEW' }), await titlesFor({ bucket: 'BRIEF', ttl: '1m' })], [[], []]);
     assert.deepEqual(await titlesFor({ bucket: 'BRIEF' }), ['PG507 NATS bucket BRIEF deletes state after 1m']);
     assert.match((await titlesFor({ bucket: 'NEW' }, { url: withoutJetStream.url })).join(), /^PG507 .* JetStream is not enabled/);

@@ -1,12 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { Check } from '../../../src/gateway/doctor/check.ts';
-import { ConsulServer, NatsServer, Peer, type PeerKind } from '../../../src/kit/testkit/index.ts';
-import { Cluster, type ClusterOptions } from '../../../src/member/cluster/index.ts';
-import { consul } from '../../../src/member/providers/consul/index.ts';
+import type { ConsulServer, Peer, PeerKind } from '../../../src/kit/testkit/index.ts';
+import type { Cluster, ClusterOptions } from '../../../src/member/cluster/index.ts';
+import { DEMO_SCHEMAS } from '../in-process.ts';
+import { Rig } from '../rig.ts';
 
 export const MANAGEMENT_TOKEN = '6f1c9b46-0000-4000-8000-000000000003';
 
@@ -30,92 +26,36 @@ export interface Fault extends Healthy {
   readonly check?: (folder: string) => Check;
 }
 
-/** The servers that all cases use. Each case has cluster names of its own. */
-export class TestServers {
-  readonly folder = mkdtempSync(join(tmpdir(), 'protogate-doctor-'));
-  readonly consul: ConsulServer;
-  readonly nats: NatsServer;
-  #withTokens: Promise<ConsulServer> | undefined;
-  #clusters = 0;
+let clusters = 0;
 
-  private constructor(consul: ConsulServer, nats: NatsServer) {
-    this.consul = consul;
-    this.nats = nats;
-  }
-
-  static async start(): Promise<TestServers> {
-    return new TestServers(...(await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })])));
-  }
-
+/** Builds the clusters of one case. All cases use the same servers, and each has cluster names of its own. */
+export class TestSystem extends Rig {
   /** A Consul server that requires tokens. */
-  withTokens(): Promise<ConsulServer> {
-    this.#withTokens ??= ConsulServer.start({ managementToken: MANAGEMENT_TOKEN });
-    return this.#withTokens;
-  }
+  readonly withTokens: ConsulServer;
 
-  newName(): string {
-    return `cluster-${++this.#clusters}`;
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all([this.consul.stop(), this.nats.stop(), (await this.#withTokens)?.stop()]);
-    rmSync(this.folder, { recursive: true });
-  }
-}
-
-/** Builds the clusters of one case. */
-export class TestSystem {
-  readonly servers: TestServers;
-  readonly consul: ConsulServer;
-  readonly #undo: (() => unknown)[] = [];
-
-  constructor(servers: TestServers) {
-    this.servers = servers;
-    this.consul = servers.consul;
-  }
-
-  async end(): Promise<void> {
-    await Promise.all(this.#undo.map((undo) => undo()));
-  }
-
-  /** Calls the function at the end of the case. */
-  later(undo: () => unknown): void {
-    this.#undo.push(undo);
+  constructor(servers: Rig, withTokens: ConsulServer) {
+    super(servers);
+    this.withTokens = withTokens;
   }
 
   /** A new name for a cluster. */
   name(): string {
-    return this.servers.newName();
+    return `cluster-${++clusters}`;
   }
 
-  /** The configuration of one membership. */
-  membership(cluster: string, part: object = {}): object {
-    return { name: cluster, dialect: 'go', cluster, listen: '127.0.0.1:0', provider: { consul: { url: this.consul.url } }, ...part };
-  }
-
-  /** A configuration without faults, with the schemas of the kinds `Hello`, `Counter`, `Failing` and `Slow`. */
+  /** A configuration without faults. */
   config(memberships: readonly object[], part: object = {}): object {
-    return { memberships, schemas: [join(PACKAGE_FOLDER, 'proto/demo')], ...part };
+    return { memberships, schemas: [DEMO_SCHEMAS], ...part };
   }
 
-  /** Starts a member in this process. */
-  async member(cluster: string, kinds: readonly string[], options: Partial<ClusterOptions> = {}): Promise<Cluster> {
-    const member = new Cluster({
-      ...{ dialect: 'go', cluster, logger: silentLogger, provider: consul({ url: this.consul.url }) },
-      kinds: kinds.map((names) => ({ names, create: () => ({ receive() {} }) })),
-      ...options,
-    });
-    this.later(() => member.leave());
-    await member.join();
-    return member;
+  /** Starts a member in this process, with kinds that do nothing. */
+  member(cluster: string, kinds: readonly string[], options: Partial<ClusterOptions> = {}): Promise<Cluster> {
+    return this.join(cluster, { kinds: kinds.map((names) => ({ names, create: () => ({ receive() {} }) })), ...options });
   }
 
-  /** Starts a member in another language. */
-  async peer(kind: PeerKind, cluster: string, ...flags: readonly string[]): Promise<Peer> {
-    const peer = await Peer.start({ kind, cluster, consulUrl: this.consul.url, kinds: ['Hello'], flags });
-    this.later(() => peer.process.kill());
-    await peer.ready;
-    return peer;
+  /** Starts a member in another language, with the kind Hello and only these flags. */
+  helloPeer(kind: PeerKind, cluster: string, ...flags: readonly string[]): Promise<Peer> {
+    return this.peer(kind, cluster, { kinds: ['Hello'], flags });
   }
 
   /** Registers a Go member in Consul. Nobody needs to listen at its address. */
@@ -126,7 +66,7 @@ export class TestSystem {
   ): Promise<void> {
     const body = { ID: id, Name: cluster, Address: '127.0.0.1', Port: port, Tags: ['Hello', 'prototopic'], Meta, ...record };
     await this.put('agent/service/register', body);
-    this.later(() => this.put(`agent/service/deregister/${body.ID}`));
+    this.after(() => this.put(`agent/service/deregister/${body.ID}`));
   }
 
   async put(path: string, body?: object, url = this.consul.url, token?: string): Promise<unknown> {

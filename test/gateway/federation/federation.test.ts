@@ -1,24 +1,52 @@
 // The C# and Go members are protogate members that use the same protocols. The same with real members: test/interop/federation.test.ts.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
 import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.ts';
-import { type Cluster, EncodedMessage, PID, Props, type RunningGateway, Started, Terminated } from '../../../src/index.ts';
+import {
+  type Cluster,
+  type ClusterKind,
+  type DialectName,
+  EncodedMessage,
+  PID,
+  Props,
+  type RunningGateway,
+  Started,
+  Terminated,
+} from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { MessageEnvelope } from '../../../src/member/actor/index.ts';
 import { ConsulProxy } from '../../member/providers/consul-proxy.ts';
-import { counter, failing, hello, slow, TwoClusters } from './fixture.ts';
+import { counter, failing, hello, slow } from '../demo-kinds.ts';
+import { Rig } from '../rig.ts';
+
+const DIALECTS = ['csharp', 'go'] as const;
+
+/** Joins the cluster that has the name of the dialect. */
+function join(rig: Rig, dialect: DialectName, kinds: readonly ClusterKind[]): Promise<Cluster> {
+  return rig.join(dialect, { dialect, kinds, types: ['hello.HelloRequest', 'hello.HelloResponse'] });
+}
+
+/** Starts a gateway in both clusters, and waits until their members list it. */
+async function startGateway(rig: Rig, federation: readonly object[], more: object = {}): Promise<RunningGateway> {
+  const memberships = DIALECTS.map((dialect) => rig.membership(dialect, { dialect }));
+  const gateway = await rig.gateway({ memberships, http: {}, federation, ...more });
+  for (const { id, membership } of gateway.clusters.members().filter(({ self }) => self))
+    await eventually(() => rig.members.every(({ name, members }) => name !== membership || members.some((member) => member.id === id)));
+  return gateway;
+}
 
 describe('federation', () => {
-  let clusters: TwoClusters;
+  let rig: Rig;
   let csharp: Cluster;
   let go: Cluster;
   let gateway: RunningGateway;
   const received: string[] = [];
 
   before(async () => {
-    clusters = await TwoClusters.start();
+    rig = await Rig.start();
     const recorder = {
       names: 'Recorder',
       create: () => ({
@@ -27,9 +55,9 @@ describe('federation', () => {
         },
       }),
     };
-    csharp = await clusters.join('csharp', [hello, failing, slow]);
-    go = await clusters.join('go', [counter, recorder]);
-    gateway = await clusters.startGateway([
+    csharp = await join(rig, 'csharp', [hello, failing, slow]);
+    go = await join(rig, 'go', [counter, recorder]);
+    gateway = await startGateway(rig, [
       { kind: 'Hello', from: 'csharp', to: ['go'] },
       { kind: 'Failing', from: 'csharp', to: ['go'] },
       { kind: 'hello.Slow', from: 'csharp', to: ['go'], timeout: '500ms' },
@@ -37,7 +65,7 @@ describe('federation', () => {
       { kind: 'Recorder', from: 'go', to: ['csharp'] },
     ]);
   });
-  after(() => clusters.close());
+  after(() => rig.close());
 
   it('lets a Go member call a C# actor', async () => {
     assert.equal((await HelloClient.of(go, 'Roger').sayHello({ name: 'Go' })).message, 'Hello Go from csharp');
@@ -166,7 +194,7 @@ describe('federation', () => {
   });
 
   it('a gateway that leaves replies to the calls in flight first', async () => {
-    const leaving = await clusters.startGateway([{ kind: 'Slow', from: 'csharp', to: ['go'], as: 'Leaving' }]);
+    const leaving = await startGateway(rig, [{ kind: 'Slow', from: 'csharp', to: ['go'], as: 'Leaving' }]);
     await eventually(() => go.members.some(({ kinds }) => kinds.includes('Leaving')));
     const call = SlowClient.of(go, 'y', { kind: 'Leaving' }).sleep({ millis: 2500 });
     await eventually(() => csharp.known('y', 'hello.Slow') !== undefined);
@@ -175,7 +203,7 @@ describe('federation', () => {
   });
 
   it('logs the offers', () => {
-    const messages = clusters.logger.lines.map(({ message }) => message);
+    const messages = rig.logger.lines.map(({ message }) => message);
     assert.ok(messages.includes('federation: Hello (csharp) is available in go as Hello'), messages.join('\n'));
     assert.ok(messages.includes('federation: Counter (go) is available in csharp as hello.Counter'), messages.join('\n'));
   });
@@ -193,57 +221,56 @@ describe('federation', () => {
 });
 
 describe('two clusters that host a kind with the same name', () => {
-  let clusters: TwoClusters;
+  let rig: Rig;
 
   before(async () => {
-    clusters = await TwoClusters.start();
-    await clusters.join('csharp', [hello]);
+    rig = await Rig.start();
+    await join(rig, 'csharp', [hello]);
   });
-  after(() => clusters.close());
+  after(() => rig.close());
 
   it('a conflict that appears later is logged and counted', async () => {
-    const { addresses } = await clusters.startGateway([{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
+    const { addresses } = await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
     const conflicts = async () => {
       const text = await (await fetch(`http://${addresses.http}/metrics`)).text();
       return /^protogate_federation_conflicts\{.*\} (\d)$/m.exec(text)?.[1];
     };
     assert.equal(await conflicts(), '0');
-    const native = await clusters.join('go', [hello]);
+    const native = await join(rig, 'go', [hello]);
     await eventually(async () => (await conflicts()) === '1');
-    const logged = clusters.logger.lines.find(({ level, message }) => level === 'error' && message.startsWith('federation: '));
+    const logged = rig.logger.lines.find(({ level, message }) => level === 'error' && message.startsWith('federation: '));
     assert.ok(logged?.message.includes(`members of go also host Hello (${native.address})`), logged?.message);
   });
 
   it('a gateway that starts joins the cluster without the kind, and names the members', async () => {
-    const gateway = await clusters.startGateway([{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
+    const gateway = await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
     const detail = () => gateway.status().memberships['go']?.detail ?? '';
     await eventually(() => assert.match(detail(), /^client .*does not offer Hello because other members host it/));
     // Without a kind to host, it is a client.
     assert.ok(!gateway.clusters.members().some(({ self, membership }) => self && membership === 'go'));
     const refused = /^cannot join go yet: federation\[0\]: members of go also host Hello/;
-    assert.ok(clusters.logger.lines.some(({ message }) => refused.test(message)));
+    assert.ok(rig.logger.lines.some(({ message }) => refused.test(message)));
   });
 
   it('a gateway does not host a kind where another gateway offers it from another cluster', async () => {
-    await clusters.startGateway([{ kind: 'Greeter', from: 'go', to: ['csharp'], as: 'hello.Greeter' }]);
+    await startGateway(rig, [{ kind: 'Greeter', from: 'go', to: ['csharp'], as: 'hello.Greeter' }]);
     const module = moduleInCheckout('test/gateway/greeter-module.ts');
-    const gateway = await clusters.startGateway([], { host: { module, in: 'csharp' } });
+    const gateway = await startGateway(rig, [], { host: { module, in: 'csharp' } });
     const refused = /cannot host hello\.Greeter in csharp, because another gateway .* offers it there from the cluster go:/;
     await eventually(() => assert.match(gateway.status().memberships['csharp']?.detail ?? '', refused));
   });
 });
 
 it('a gateway that cannot reach the home cluster leaves the kind to another gateway until it can', async (t) => {
-  const clusters = await TwoClusters.start();
-  t.after(() => clusters.close());
-  const [csharp] = await Promise.all([clusters.join('csharp', []), clusters.join('go', [hello])]);
+  const rig = await Rig.forTest(t);
+  const [csharp] = await Promise.all([join(rig, 'csharp', []), join(rig, 'go', [hello])]);
   const entries = [{ kind: 'Hello', from: 'go', to: ['csharp'] }] as const;
-  await clusters.startGateway(entries);
-  const proxy = await ConsulProxy.start(clusters.consulUrl);
+  await startGateway(rig, entries);
+  const proxy = await ConsulProxy.start(rig.consul.url);
   t.after(() => proxy.stop());
   proxy.fault = () => 'cut';
-  const gateway = await clusters.startGateway(entries, {
-    memberships: [clusters.membership('csharp'), clusters.membership('go', proxy.url)],
+  const gateway = await startGateway(rig, entries, {
+    memberships: [rig.membership('csharp', { dialect: 'csharp' }), rig.membership('go', { provider: { consul: { url: proxy.url } } })],
   });
   await eventually(() => assert.match(gateway.status().memberships['csharp']?.detail ?? '', /does not host hello\.Hello yet/));
   const greet = (identity: number) => HelloClient.of(csharp, `home ${identity}`).sayHello({ name: 'x' });
@@ -254,19 +281,18 @@ it('a gateway that cannot reach the home cluster leaves the kind to another gate
 });
 
 it('two gateways with opposite entries do not forward a call in a loop', async (t) => {
-  const clusters = await TwoClusters.start();
-  t.after(() => clusters.close());
-  await clusters.startGateway([{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
-  await clusters.startGateway([{ kind: 'hello.Hello', from: 'go', to: ['csharp'], as: 'hello.Hello' }]);
+  const rig = await Rig.forTest(t);
+  await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
+  await startGateway(rig, [{ kind: 'hello.Hello', from: 'go', to: ['csharp'], as: 'hello.Hello' }]);
   // Members of both clusters host the kind too. So each gateway has a home for it, and each cluster sends a part of the calls to a gateway.
-  const [csharp] = await Promise.all([clusters.join('csharp', [hello]), clusters.join('go', [hello])]);
+  const [csharp] = await Promise.all([join(rig, 'csharp', [hello]), join(rig, 'go', [hello])]);
   const greet = (identity: number) => HelloClient.of(csharp, `loop ${identity}`).sayHello({ name: 'x' });
   const results = await Promise.allSettled(Array.from({ length: 40 }, (_, identity) => greet(identity)));
   const errors = results.flatMap((result) => (result.status === 'rejected' ? [String(result.reason.message)] : []));
   assert.ok(errors.length > 0 && errors.length < results.length, `${errors.length} errors`);
   const entries = 'hello.Hello from go to csharp, Hello from csharp to go';
   assert.deepEqual(new Set(errors.map((error) => error.includes(entries))), new Set([true]), errors.join('\n'));
-  const logged = clusters.logger.lines.filter(({ message }) => message.includes(entries));
+  const logged = rig.logger.lines.filter(({ message }) => message.includes(entries));
   assert.deepEqual(
     logged.map(({ level }) => level),
     ['error'],

@@ -1,57 +1,31 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { silentLogger } from '../../../src/common/logger.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { WhereOptions } from '../../../src/gateway/api/cluster-client.ts';
 import type { RunningGateway } from '../../../src/gateway/contract.ts';
 import type { DoctorReport } from '../../../src/gateway/doctor/check.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { loadHosted } from '../../../src/gateway/hosting/host-module.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
-import { ConsulServer, eventually } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { work } from '../greeter-module.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
+import { Rig } from '../rig.ts';
 
-const module = moduleInCheckout('test/gateway/greeter-module.ts');
+const rig = await Rig.forFile();
+const { folder } = rig;
 
 describe('kinds hosted by a gateway', () => {
-  let folder: string;
-  let consul: ConsulServer;
   const gateways: RunningGateway[] = [];
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'protogate-host-'));
-    consul = await ConsulServer.start();
-    const membership = (dialect: string) => ({
-      name: dialect,
-      dialect,
-      cluster: `host-${dialect}`,
-      role: 'member',
-      listen: '127.0.0.1:0',
-      provider: { consul: { url: consul.url } },
-      // No schema defines the kind, so its types must be declared.
-      wire: { types: ['hello.HelloRequest'] },
-    });
-    for (const host of [module, undefined]) {
-      const file = join(folder, `gateway-${gateways.length}.json`);
-      const config = { memberships: [membership('csharp'), membership('go')], schemas: [join(PACKAGE_FOLDER, 'proto/demo')], host };
-      await writeFile(file, JSON.stringify(config));
-      const loaded = await loadConfig({ file, env: {} });
-      gateways.push(await startGateway(loaded.config, { logger: silentLogger, signal: new AbortController().signal }));
-    }
+    // No schema defines the kind, so its types must be declared.
+    const settings = { role: 'member', wire: { types: ['hello.HelloRequest'] } };
+    const memberships = ['csharp', 'go'].map((dialect) => rig.membership(dialect, { dialect, ...settings }));
+    for (const host of ['test/gateway/greeter-module.ts', undefined]) gateways.push(await rig.gateway({ memberships, host }));
     await eventually(() => gateways.every((gateway) => gateway.clusters.members().length === 4));
-  });
-  after(async () => {
-    await Promise.all(gateways.map((gateway) => gateway.drain()));
-    await Promise.all(gateways.map((gateway) => gateway.close()));
-    await consul.stop();
-    await rm(folder, { recursive: true, force: true });
   });
 
   /** Calls an actor of the first gateway through the second one. */
@@ -114,19 +88,14 @@ describe('kinds hosted by a gateway', () => {
     await drained;
   });
 
-  it('keep their methods if a file in `schemas` is outdated, and the gateway reports the file', async (t) => {
+  it('keep their methods if a file in `schemas` is outdated, and the gateway reports the file', async () => {
     const schemas = join(folder, 'outdated');
     await mkdir(schemas);
     const demo = await readFile(join(PACKAGE_FOLDER, 'proto/demo/hello.proto'), 'utf8');
     const reset = /^.*rpc Reset.*\n/m;
     await writeFile(join(schemas, 'hello.proto'), demo.replace(reset, '').replace('service Counter {', `$&\n${reset.exec(demo)![0]}`));
-    const file = join(folder, 'outdated.json');
-    const go = { name: 'go', dialect: 'go', cluster: 'outdated', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } };
-    const host = moduleInCheckout('test/gateway/persistent-module.ts');
-    await writeFile(file, JSON.stringify({ memberships: [go], http: { listen: '127.0.0.1:0' }, schemas: [schemas], host }));
-    const { config } = await loadConfig({ file, env: {} });
-    const gateway = await startGateway(config, { logger: silentLogger, signal: new AbortController().signal });
-    t.after(() => gateway.close());
+    const memberships = [rig.membership('go', { cluster: 'outdated' })];
+    const gateway = await rig.gateway({ memberships, http: {}, schemas: [schemas], host: 'test/gateway/persistent-module.ts' });
     const call = async (method: string, body: string) => {
       const json = 'application/json' as const;
       const names = { kind: 'Counter', identity: 'x', method };
@@ -145,13 +114,8 @@ describe('kinds hosted by a gateway', () => {
 
   it('can be missing in the module, and the gateway warns', async () => {
     await writeFile(join(folder, 'no-kinds.mjs'), 'export const kinds = [];');
-    const file = join(folder, 'no-kinds.json');
-    const go = { name: 'go', dialect: 'go', cluster: 'no-kinds', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } };
-    await writeFile(file, JSON.stringify({ memberships: [go], host: join(folder, 'no-kinds.mjs') }));
     const logger = recordingLogger();
-    const { config } = await loadConfig({ file, env: {} });
-    const gateway = await startGateway(config, { logger, signal: new AbortController().signal });
-    await gateway.close();
+    await rig.gateway({ memberships: [rig.membership('no-kinds')], schemas: [], host: join(folder, 'no-kinds.mjs') }, logger);
     assert.ok(logger.lines.some(({ level, message }) => level === 'warn' && /hosts no actors/.test(message)));
   });
 

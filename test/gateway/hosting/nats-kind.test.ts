@@ -5,11 +5,11 @@ import { Counter, Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { natsKind } from '../../../src/gateway/hosting/nats-kind.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { Cluster, GrainError } from '../../../src/member/cluster/index.ts';
-import { consul } from '../../../src/member/providers/consul/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import { NatsClient } from '../nats-client.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const LIMITS = { inFlight: 50, maxPayload: 2_000_000, maxOutbox: 1_500_000, requestTimeout: 30_000, maxTimeout: 60_000 };
@@ -288,15 +288,11 @@ describe('the kind gateway.Nats while NATS is down', () => {
   });
 });
 
-it('a gateway completes requests of actors after SIGTERM, then exits with code 0', async () => {
-  const [registry, server] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
-  const outside = await connect({ servers: server.url });
-  const gateway = await GatewayProcess.start({
-    memberships: [{ name: 'm', dialect: 'go', cluster: 'term', listen: '127.0.0.1:0', provider: { consul: { url: registry.url } } }],
-    nats: { url: server.url, publish: { allow: ['ask.>'] } },
-  });
-  const cluster = new Cluster({ dialect: 'go', cluster: 'term', provider: consul({ url: registry.url }) });
-  await cluster.join();
+it('a gateway completes requests of actors after SIGTERM, then exits with code 0', async (t) => {
+  const rig = await Rig.forTest(t);
+  const outside = rig.nats;
+  const gateway = await rig.gatewayProcess({ nats: { publish: { allow: ['ask.>'] } }, schemas: [] });
+  const cluster = await rig.join('m');
   await eventually(() => cluster.members.some(({ kinds }) => kinds.includes('Nats')), PATIENT);
   const asking: Msg[] = [];
   outside.subscribe('ask.last', { callback: (_, message) => void asking.push(message) });
@@ -310,8 +306,4 @@ it('a gateway completes requests of actors after SIGTERM, then exits with code 0
   asking[0]?.respond('last');
   assert.equal(Buffer.from((await asked).data).toString(), 'last');
   assert.deepEqual([(await stopped).code, gateway.errorLines], [0, []]);
-
-  await cluster.leave();
-  await outside.close();
-  await Promise.all([registry.stop(), server.stop()]);
 });

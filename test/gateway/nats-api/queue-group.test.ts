@@ -1,50 +1,31 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { type Logger, silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { DoctorReport } from '../../../src/gateway/doctor/check.ts';
 import { CHECKS, examine } from '../../../src/gateway/doctor/doctor.ts';
-import { openSubject } from '../../../src/gateway/doctor/subject.ts';
 import type { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { QueueGroup } from '../../../src/gateway/nats-api/queue-group.ts';
-import { loadConfig, type RunningGateway, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
+import type { RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { openFrom } from '../doctor/diagnose.ts';
+import { DEMO_SCHEMAS } from '../in-process.ts';
+import { Rig } from '../rig.ts';
+
+const rig = await Rig.forFile();
 
 describe('gateways that share nats.prefix and nats.queue', () => {
-  let consul: ConsulServer;
-  let nats: NatsServer;
-  let folder: string;
   const gateways: RunningGateway[] = [];
-  before(async () => {
-    [consul, nats, folder] = await Promise.all([ConsulServer.start(), NatsServer.start(), mkdtemp(join(tmpdir(), 'protogate-group-'))]);
-  });
-  after(async () => {
-    await Promise.all(gateways.map((gateway) => gateway.close()));
-    await Promise.all([consul.stop(), nats.stop()]);
-    await rm(folder, { recursive: true, force: true });
+  const configOf = (clusters: readonly string[], prefix: string, more: object) => ({
+    memberships: clusters.map((cluster) => rig.membership(cluster, { role: 'member' })),
+    ...{ nats: { url: rig.server.url, prefix }, schemas: [], ...more },
   });
 
   /** Starts a gateway. @returns the errors that it logs */
   async function start(clusters: readonly string[], prefix: string, more: object = {}): Promise<readonly string[]> {
-    const file = join(folder, 'gateway.json');
-    const provider = { consul: { url: consul.url } };
-    const memberships = clusters.map((cluster) => ({
-      name: cluster,
-      dialect: 'go',
-      cluster,
-      role: 'member',
-      listen: '127.0.0.1:0',
-      provider,
-    }));
-    await writeFile(file, JSON.stringify({ memberships, nats: { url: nats.url, prefix }, ...more }));
     const errors: string[] = [];
     const logger: Logger = { ...silentLogger, error: (_, message) => void errors.push(message), child: () => logger };
-    const { config } = await loadConfig({ file, env: {} });
-    gateways.push(await startGateway(config, { logger, signal: AbortSignal.timeout(60_000) }));
+    gateways.push(await rig.gateway(configOf(clusters, prefix, more), logger));
     return errors;
   }
 
@@ -84,8 +65,8 @@ describe('gateways that share nats.prefix and nats.queue', () => {
     assert.deepEqual([first, same], [[], []]);
     const more = {
       routes: [{ ...route, identity: 'other' }],
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      http: { listen: '127.0.0.1:0' },
+      schemas: [DEMO_SCHEMAS],
+      http: {},
     };
     const different = await start(['orders'], 'four', more);
     await eventually(() => {
@@ -100,9 +81,9 @@ describe('gateways that share nats.prefix and nats.queue', () => {
   });
 
   it('have the same schemas for `protogate doctor -c`, although it does not run the module in `host`', async () => {
-    await start(['orders'], 'five', { host: moduleInCheckout('test/gateway/persistent-module.ts') });
-    const { config } = await loadConfig({ file: join(folder, 'gateway.json'), env: {} });
-    const { subject, close } = await openSubject(config);
+    const more = { host: moduleInCheckout('test/gateway/persistent-module.ts') };
+    await start(['orders'], 'five', more);
+    const { subject, close } = await openFrom(configOf(['orders'], 'five', more));
     try {
       const { checks } = await examine(
         subject,

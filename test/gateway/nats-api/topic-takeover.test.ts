@@ -1,14 +1,11 @@
 // Two gateways share a topic. A frozen gateway keeps its connections, and finds old messages in them when it continues.
+
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { Cluster, consul as consulProvider, EncodedMessage } from '../../../src/index.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { EncodedMessage } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const TYPE = 'hello.HelloRequest';
@@ -24,49 +21,22 @@ const PERMISSIONS = `authorization { users: [
 ] }`;
 
 it('a gateway takes over a topic from one that is frozen, killed or refused by NATS, and no message is published twice', async (context) => {
-  const cleanups: (() => unknown)[] = [];
-  context.after(async () => {
-    for (const clean of cleanups.reverse()) await clean();
-  });
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-takeover-'));
-  cleanups.push(() => rm(folder, { recursive: true }));
-  const permissions = join(folder, 'nats.conf');
-  await writeFile(permissions, PERMISSIONS);
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ flags: ['--config', permissions] })]);
-  cleanups.push(() => Promise.all([consul.stop(), server.stop()]));
-  const client = await connect({ servers: server.url, user: 'client', pass: 'secret' });
-  cleanups.push(() => client.close());
-  const publisher = new Cluster({ dialect: 'go', cluster: 'c', provider: consulProvider({ url: consul.url }), types: [TYPE] });
-  await publisher.join();
-  cleanups.push(() => publisher.leave());
-
+  const rig = await Rig.forTest(context, { natsConfig: PERMISSIONS, client: { user: 'client', pass: 'secret' } });
+  const publisher = await rig.join('m', { types: [TYPE] });
   const topic = 'prices';
-  const config = {
-    memberships: [
-      {
-        ...{ name: 'm', dialect: 'go', cluster: 'c', listen: '127.0.0.1:0' },
-        ...{ provider: { consul: { url: consul.url } }, wire: { types: [TYPE] } },
-      },
-    ],
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-    routes: [{ topic, subject: `out.${topic}` }],
-  };
-  const start = async (user = 'gateway') => {
-    const gateway = await GatewayProcess.start({ ...config, nats: { url: server.url.replace('//', `//${user}:secret@`) } });
-    cleanups.push(() => gateway.process.kill());
-    return gateway;
-  };
+  const config = { memberships: [rig.membership('m', { wire: { types: [TYPE] } })], routes: [{ topic, subject: `out.${topic}` }] };
+  const start = (user = 'gateway') => rig.gatewayProcess({ ...config, nats: { url: rig.natsUrl(user, 'secret') } });
   const limited = await start('limited');
   const copies: number[] = [];
-  client.subscribe(`out.${topic}`, {
+  rig.nats.subscribe(`out.${topic}`, {
     callback: (_, message) => {
       const number = Number(message.json<{ name: string }>().name);
       copies[number] = (copies[number] ?? 0) + 1;
     },
   });
-  await client.flush();
+  await rig.nats.flush();
   const over = new AbortController();
-  cleanups.push(() => over.abort());
+  rig.after(() => over.abort());
   const publishing = (async () => {
     for (; !over.signal.aborted; await sleep(PUBLISH_EVERY_MS)) {
       const name = String(copies.push(0) - 1);

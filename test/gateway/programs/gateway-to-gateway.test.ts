@@ -3,8 +3,9 @@ import { after, before, describe, it } from 'node:test';
 import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
 import { Hello } from '../../../demo/gen/hello_pb.ts';
 import { type Cluster, defineGrain } from '../../../src/index.ts';
-import { failing } from '../federation/fixture.ts';
-import { ProgramSystem, type TestProgram } from './fixture.ts';
+import { failing } from '../demo-kinds.ts';
+import { Rig } from '../rig.ts';
+import { CLIENT, TestProgram } from './test-program.ts';
 
 /** Replies with its identity and the headers that it has received. */
 const mirror = defineGrain({
@@ -13,28 +14,30 @@ const mirror = defineGrain({
 });
 
 describe('a program that is another gateway', () => {
-  let system: ProgramSystem;
+  let rig: Rig;
   let csharp: Cluster;
   let go: Cluster;
   let slow: TestProgram;
 
   // Callers use the gateway `east`. The actors are behind the gateway `grain`, in the cluster `west`.
   before(async () => {
-    system = await ProgramSystem.start();
-    slow = await system.program('actor.Slow.>');
-    await system.join('west', 'go', [mirror, failing]);
+    rig = await Rig.start({ jetStream: true });
+    slow = await TestProgram.start(rig, 'actor.Slow.>');
+    await rig.join('west', { kinds: [mirror, failing], types: CLIENT.types });
     const toWest = (kind: string, name: string) => ({ kind, in: name, subject: 'grain.{kind}.{identity}.{method}' });
-    const west = system.membership('west', 'go');
+    const west = rig.membership('west');
     await Promise.all([
-      system.gateway('east', {
-        memberships: [system.membership('east-cs', 'csharp'), system.membership('east-go', 'go')],
+      rig.gateway({
+        nats: { prefix: 'east' },
+        memberships: [rig.membership('east-cs', { dialect: 'csharp' }), rig.membership('east-go')],
         programs: [
           ...['Hello', 'Failing', 'Slow', 'Counter'].map((kind) => toWest(kind, 'east-cs')),
           { ...toWest('Failing', 'east-go'), contentType: 'application/protobuf', reentrant: true },
           { kind: 'Hello', in: 'east-go', subject: 'guarded.Hello.{identity}.{method}' },
         ],
       }),
-      system.gateway('grain', {
+      rig.gateway({
+        nats: { prefix: 'grain' },
         memberships: [west],
         routes: [{ subject: 'hello.*.*', kind: 'Hello', membership: 'west', identity: '$(1|unescape)', method: '$2' }],
         programs: [
@@ -42,11 +45,15 @@ describe('a program that is another gateway', () => {
           { kind: 'Counter', in: 'west', subject: 'east.Counter.{identity}.{method}' },
         ],
       }),
-      system.gateway('guarded', { memberships: [west], access: [{ door: 'nats', subject: 'guarded.Hello.a.*', headers: ['Tenant'] }] }),
+      rig.gateway({
+        nats: { prefix: 'guarded' },
+        memberships: [west],
+        access: [{ door: 'nats', subject: 'guarded.Hello.a.*', headers: ['Tenant'] }],
+      }),
     ]);
-    [csharp, go] = await Promise.all([system.join('east-cs', 'csharp'), system.join('east-go', 'go')]);
+    [csharp, go] = await Promise.all([rig.join('east-cs', { ...CLIENT, dialect: 'csharp' }), rig.join('east-go', CLIENT)]);
   });
-  after(() => system.close());
+  after(() => rig.close());
 
   const received = async (cluster: Cluster, identity: string, headers = {}) =>
     JSON.parse((await HelloClient.of(cluster, identity).sayHello({}, { headers })).message);
@@ -72,7 +79,7 @@ describe('a program that is another gateway', () => {
       message: 'DENIED: reply from guarded.Hello.b.SayHello: no access rule allows guarded.Hello.b.SayHello',
     });
     // The header of gateways does not change the identity that the rule has allowed.
-    const { message } = await system.request('guarded.Hello.a.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'b' });
+    const { message } = await rig.request('guarded.Hello.a.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'b' });
     assert.equal(JSON.parse(String(message)).identity, 'a');
   });
 
@@ -80,25 +87,24 @@ describe('a program that is another gateway', () => {
     const error = { name: 'GrainError', reason: 'OUT_OF_STOCK', message: 'no more books', retryable: false };
     await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
     await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { isbn: '42', retryable: 'false' } });
-    const direct = await system.request('grain.Failing.a.Fail');
+    const direct = await rig.request('grain.Failing.a.Fail');
     assert.deepEqual(direct, { code: 'GRAIN_FAILED', reason: 'OUT_OF_STOCK', message: 'OUT_OF_STOCK: no more books', retryable: false });
-    assert.deepEqual(await system.request('east.Failing.a.Fail', {}, { 'Grain-Membership': 'east-cs' }), direct);
+    assert.deepEqual(await rig.request('east.Failing.a.Fail', {}, { 'Grain-Membership': 'east-cs' }), direct);
   });
 
   it('reaches the same identity through a route', async () => {
-    const { message } = await system.request('hello.a%2Eb%20100%25.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'a.b 100%' });
+    const { message } = await rig.request('hello.a%2Eb%20100%25.SayHello', {}, { 'Grain-Kind': 'Hello', 'Grain-Identity': 'a.b 100%' });
     assert.equal(JSON.parse(String(message)).identity, 'a.b 100%');
   });
 
   it('gets no values of the body in errors, because it logs them', async () => {
-    const messageOf = async (headers = {}) =>
-      String((await system.request('grain.Slow.a.Sleep', { millis: 'secret' }, headers))['message']);
+    const messageOf = async (headers = {}) => String((await rig.request('grain.Slow.a.Sleep', { millis: 'secret' }, headers))['message']);
     assert.match(await messageOf({ 'X-A': 'b' }), /secret/);
     assert.equal(await messageOf({ 'Grain-Kind': 'Slow' }), 'millis: expected int32');
   });
 
   it('keeps the deadline', async () => {
-    const [{ timeoutMs }] = await Promise.all([slow.reply(), system.request('east.Slow.a.Sleep', {}, { 'Grain-Timeout': '20s' })]);
+    const [{ timeoutMs }] = await Promise.all([slow.reply(), rig.request('east.Slow.a.Sleep', {}, { 'Grain-Timeout': '20s' })]);
     assert.ok(timeoutMs > 10_000 && timeoutMs < 20_000, String(timeoutMs));
     await assert.rejects(SlowClient.of(csharp, 'a').sleep({}, { headers: { 'Grain-Timeout': '1s' } }), { reason: 'TIMEOUT' });
     assert.ok((await slow.reply()).timeoutMs < 1000);
@@ -107,7 +113,7 @@ describe('a program that is another gateway', () => {
   it('keeps the error codes of the other gateway', async () => {
     await slow.stop();
     const error = { code: 'UNREACHABLE', message: 'reply from grain.Slow.b.Sleep: actor.Slow.b.Sleep has no subscriber', retryable: true };
-    assert.deepEqual(await system.request('east.Slow.b.Sleep'), error);
+    assert.deepEqual(await rig.request('east.Slow.b.Sleep'), error);
   });
 
   it('refuses a loop at once, and names its entries', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { pack, unpack } from 'msgpackr';
@@ -7,14 +7,12 @@ import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../
 import { HelloRequestSchema, HelloResponseSchema } from '../../../demo/gen/hello_pb.ts';
 import { type Cluster, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { failing } from '../federation/fixture.ts';
-import { metricsOf, natsHeaders, ProgramSystem, type TestProgram } from './fixture.ts';
+import { failing } from '../demo-kinds.ts';
+import { metricsOf } from '../in-process.ts';
+import { natsHeaders, Rig } from '../rig.ts';
+import { CLIENT, TestProgram } from './test-program.ts';
 
-let system: ProgramSystem;
-before(async () => {
-  system = await ProgramSystem.start();
-});
-after(() => system.close());
+const rig = await Rig.forFile({ jetStream: true });
 
 describe('a program in a C# cluster', () => {
   let gateway: RunningGateway;
@@ -24,10 +22,12 @@ describe('a program in a C# cluster', () => {
   let counter: TestProgram;
 
   before(async () => {
-    [hello, counter] = await Promise.all([system.program('actor.Hello.>'), system.program('counter.>')]);
-    const dotnet = system.membership('dotnet', 'csharp');
-    gateway = await system.gateway('grain', {
-      memberships: [dotnet, system.membership('go', 'go')],
+    [hello, counter] = await Promise.all([TestProgram.start(rig, 'actor.Hello.>'), TestProgram.start(rig, 'counter.>')]);
+    const dotnet = rig.membership('dotnet', { dialect: 'csharp' });
+    gateway = await rig.gateway({
+      nats: { prefix: 'grain' },
+      http: {},
+      memberships: [dotnet, rig.membership('go')],
       programs: [
         { kind: 'Hello', in: 'dotnet' },
         {
@@ -44,8 +44,8 @@ describe('a program in a C# cluster', () => {
       limits: { maxPayload: '64KiB' },
     });
     // The gateway `other` has no programs, and is only a client.
-    const other = system.gateway('other', { memberships: [dotnet] });
-    [csharp, go] = await Promise.all([system.join('dotnet', 'csharp'), system.join('go', 'go'), other]);
+    const other = rig.gateway({ nats: { prefix: 'other' }, memberships: [dotnet] });
+    [csharp, go] = await Promise.all([rig.join('dotnet', { ...CLIENT, dialect: 'csharp' }), rig.join('go', CLIENT), other]);
   });
 
   const greet = (cluster: Cluster, identity: string, options = {}) => HelloClient.of(cluster, identity).sayHello({ name: 'Ann' }, options);
@@ -70,7 +70,7 @@ describe('a program in a C# cluster', () => {
     const post = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' };
     for (const call of [
       () => greet(go, 'a'),
-      () => system.request('grain.Hello.a.SayHello'),
+      () => rig.request('grain.Hello.a.SayHello'),
       async () => (await (await fetch(`${url}/SayHello`, post)).json()) as Record<string, unknown>,
     ]) {
       const [{ message }] = await Promise.all([call(), hello.reply({ message: 'Hi' })]);
@@ -108,7 +108,7 @@ describe('a program in a C# cluster', () => {
   });
 
   it('can use protobuf, and an invalid reply does not reach the caller', async () => {
-    const program = await system.program('actor.Failing.>');
+    const program = await TestProgram.start(rig, 'actor.Failing.>');
     const call = FailingClient.of(go, 'a').fail({ name: 'Ann' });
     const { data } = await program.reply(toBinary(HelloResponseSchema, create(HelloResponseSchema, { message: 'Hi' })));
     assert.deepEqual([fromBinary(HelloRequestSchema, data).name, (await call).message], ['Ann', 'Hi']);
@@ -132,13 +132,13 @@ describe('a program in a C# cluster', () => {
           assert.rejects(greet(cluster, 'e'), { name: 'GrainError', reason, message, retryable }),
           hello.reply(body, headers),
         ]);
-      const [error] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body, headers)]);
+      const [error] = await Promise.all([rig.request('grain.Hello.e.SayHello'), hello.reply(body, headers)]);
       assert.deepEqual(error, { code: 'GRAIN_FAILED', reason, message: message === reason ? reason : `${reason}: ${message}`, retryable });
     });
   }
 
   it('can reply with an error code of the NATS API', async () => {
-    const [error] = await Promise.all([system.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
+    const [error] = await Promise.all([rig.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
     assert.deepEqual(error, { code: 'DENIED', message: 'reply from actor.Hello.e.SayHello: who?', retryable: false });
   });
 
@@ -148,9 +148,9 @@ describe('a program in a C# cluster', () => {
     await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
     await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { retryable: 'true' } });
     for (const prefix of ['grain', 'other'])
-      assert.deepEqual(await system.request(`${prefix}.Failing.a.Fail`), { code: 'UNREACHABLE', message, retryable: true });
+      assert.deepEqual(await rig.request(`${prefix}.Failing.a.Fail`), { code: 'UNREACHABLE', message, retryable: true });
     assert.ok(
-      system.logger.lines.some((line) => line.level === 'warn' && line.message === `a call of a program failed: UNREACHABLE: ${message}`),
+      rig.logger.lines.some((line) => line.level === 'warn' && line.message === `a call of a program failed: UNREACHABLE: ${message}`),
     );
   });
 
@@ -160,25 +160,25 @@ describe('a program in a C# cluster', () => {
       ['{"stream":"ALL", "seq":1}', /is invalid: it comes from a JetStream stream/],
       ['secret', /is invalid: the body is not valid JSON$/],
     ] as const) {
-      const [{ code, message }] = await Promise.all([system.request('grain.Hello.e.SayHello'), hello.reply(body)]);
+      const [{ code, message }] = await Promise.all([rig.request('grain.Hello.e.SayHello'), hello.reply(body)]);
       assert.equal(code, 'GRAIN_FAILED');
       assert.match(String(message), problem);
     }
-    assert.doesNotMatch(JSON.stringify(system.logger.lines), /secret/);
+    assert.doesNotMatch(JSON.stringify(rig.logger.lines), /secret/);
   });
 
   it('a call without a reply is TIMEOUT', async () => {
-    const slow = await system.program('actor.Slow.>');
+    const slow = await TestProgram.start(rig, 'actor.Slow.>');
     const message = /^TIMEOUT: no reply from actor.Slow.a.Sleep within 300 ms/;
     await assert.rejects(SlowClient.of(csharp, 'a').sleep({}), { reason: 'TIMEOUT', message, retryable: true });
-    assert.equal((await system.request('grain.Slow.b.Sleep', {}, { 'Grain-Timeout': '20s' }))['code'], 'TIMEOUT');
+    assert.equal((await rig.request('grain.Slow.b.Sleep', {}, { 'Grain-Timeout': '20s' }))['code'], 'TIMEOUT');
     assert.ok(slow.waiting.every(({ timeoutMs }) => timeoutMs <= 300));
   });
 
   it('gets the deadline of the caller, also through another gateway and through federation', async () => {
     const timeoutOf = async (call: Promise<unknown>) => (await Promise.all([hello.reply(), call]))[0].timeoutMs;
     for (const prefix of ['grain', 'other']) {
-      const timeoutMs = await timeoutOf(system.request(`${prefix}.Hello.d.SayHello`, {}, { 'Grain-Timeout': '20s' }));
+      const timeoutMs = await timeoutOf(rig.request(`${prefix}.Hello.d.SayHello`, {}, { 'Grain-Timeout': '20s' }));
       assert.ok(timeoutMs > 10_000 && timeoutMs <= 20_000, String(timeoutMs));
     }
     for (const cluster of [csharp, go]) assert.ok((await timeoutOf(greet(cluster, 'd', { headers: { 'Grain-Timeout': '3s' } }))) <= 3000);
@@ -231,28 +231,28 @@ describe('a program in a C# cluster', () => {
   });
 
   it('cannot be reached through the reply subject of a NATS caller', async () => {
-    system.nats.publish('grain.Nobody.a.Method', '{}', { reply: 'actor.Hello.admin.SayHello' });
+    rig.nats.publish('grain.Nobody.a.Method', '{}', { reply: 'actor.Hello.admin.SayHello' });
     await eventually(() =>
-      system.logger.lines.some(({ message }) => message.includes('reply subject actor.Hello.admin.SayHello is not allowed')),
+      rig.logger.lines.some(({ message }) => message.includes('reply subject actor.Hello.admin.SayHello is not allowed')),
     );
     assert.deepEqual(hello.waiting, []);
   });
 
   it('gets the messages of a stream with their idempotency key', async () => {
-    await (await system.nats.jetstreamManager()).streams.add({ name: 'GREETINGS', subjects: ['greetings'] });
+    await (await rig.nats.jetstreamManager()).streams.add({ name: 'GREETINGS', subjects: ['greetings'] });
     const streams = [{ stream: 'GREETINGS', durable: 'd', route: { kind: 'Hello', identity: 's', method: 'SayHello' } }];
-    await system.gateway('streams', { memberships: [system.membership('dotnet', 'csharp')], streams });
-    system.nats.publish('greetings', '{}', { headers: natsHeaders({ 'Nats-Msg-Id': 'm1' }) });
+    await rig.gateway({ nats: { prefix: 'streams' }, memberships: [rig.membership('dotnet', { dialect: 'csharp' })], streams });
+    rig.nats.publish('greetings', '{}', { headers: natsHeaders({ 'Nats-Msg-Id': 'm1' }) });
     assert.equal((await hello.reply()).headers['Nats-Msg-Id'], 'm1');
   });
 
   it('lets the messages of a stream wait while it has no subscriber', async () => {
-    await (await system.nats.jetstreamManager()).streams.add({ name: 'FAILURES', subjects: ['failures'] });
+    await (await rig.nats.jetstreamManager()).streams.add({ name: 'FAILURES', subjects: ['failures'] });
     const streams = [{ stream: 'FAILURES', durable: 'd', maxDeliver: 1, route: { kind: 'Failing', identity: 's', method: 'Crash' } }];
-    await system.gateway('waiting', { memberships: [system.membership('dotnet', 'csharp')], streams });
-    system.nats.publish('failures', '{}');
-    await eventually(() => system.logger.lines.some(({ message }) => message === 'messages wait: actor.Failing.s.Crash has no subscriber'));
-    await (await system.program('actor.Failing.s.Crash')).reply('');
+    await rig.gateway({ nats: { prefix: 'waiting' }, memberships: [rig.membership('dotnet', { dialect: 'csharp' })], streams });
+    rig.nats.publish('failures', '{}');
+    await eventually(() => rig.logger.lines.some(({ message }) => message === 'messages wait: actor.Failing.s.Crash has no subscriber'));
+    await (await TestProgram.start(rig, 'actor.Failing.s.Crash')).reply('');
   });
 
   it('has metrics', async () => {
@@ -265,15 +265,17 @@ describe('a program in a C# cluster', () => {
 
 describe('gateways with programs', { concurrency: true }, () => {
   const config = (name: string, rest: object = {}, entry: object = {}) => ({
-    memberships: [system.membership(name, 'go')],
+    memberships: [rig.membership(name)],
+    nats: { prefix: name },
+    http: {},
     programs: [{ kind: 'Hello', in: name, subject: `${name}-program.{identity}`, ...entry }],
     ...rest,
   });
 
   it('reject calls above limits.inFlight, also those of members, and leave room for other identities', async () => {
-    const program = await system.program('limited-program.*');
-    await system.gateway('limited', config('limited', { limits: { inFlight: 6 } }));
-    const client = await system.join('limited', 'go');
+    const program = await TestProgram.start(rig, 'limited-program.*');
+    await rig.gateway(config('limited', { limits: { inFlight: 6 } }));
+    const client = await rig.join('limited', CLIENT);
     const call = (identity: string) => HelloClient.of(client, identity).sayHello({});
     await Promise.all([call('a'), program.reply()]);
     const admitted = Promise.all(Array.from({ length: 4 }, () => call('a')));
@@ -286,9 +288,9 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('release the capacity of waiting calls at their deadline', async () => {
-    const program = await system.program('expiring-program.*');
-    await system.gateway('expiring', config('expiring', { limits: { inFlight: 6 } }));
-    const hello = HelloClient.of(await system.join('expiring', 'go'), 'a', { timeoutMs: 60_000 });
+    const program = await TestProgram.start(rig, 'expiring-program.*');
+    await rig.gateway(config('expiring', { limits: { inFlight: 6 } }));
+    const hello = HelloClient.of(await rig.join('expiring', CLIENT), 'a', { timeoutMs: 60_000 });
     // The caller waits for the error of the actor. Its own timeout would not show that the call has reached the actor.
     const call = (timeout: string) => hello.sayHello({}, { headers: { 'Grain-Timeout': timeout } });
     const first = call('1m');
@@ -299,16 +301,16 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('move the waiting calls of an identity to a gateway that joins, so that the program gets each of them once', async () => {
-    const program = await system.program('moving-program.*');
+    const program = await TestProgram.start(rig, 'moving-program.*');
     const moving = config('moving', {}, { timeout: '1m' });
-    const first = await system.gateway('moving', moving);
-    const client = await system.join('moving', 'go');
+    const first = await rig.gateway(moving);
+    const client = await rig.join('moving', CLIENT);
     const identities = Array.from({ length: 20 }, (_, i) => `user-${i * 7919}`);
     const call = (identity: string, name: string) => HelloClient.of(client, identity).sayHello({ name }, { timeoutMs: 60_000 });
     const calls = identities.flatMap((identity) => [call(identity, '1'), call(identity, '2')]);
     await eventually(() => program.waiting.length === identities.length);
     const inFlight = program.waiting.splice(0);
-    const second = await system.gateway('moving', moving);
+    const second = await rig.gateway(moving);
     await eventually(() => client.members.length === 2);
     const moved = identities.filter((identity) => client.ownerOf(identity, 'Hello') === second.addresses.memberships['moving']);
     const counted = new RegExp(`^protogate_program_call_duration_seconds_count{.*code="CANCELLED"} ${moved.length}$`, 'm');
@@ -323,44 +325,44 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('accept a reply only on the exact subject of its request', async () => {
-    const program = await system.program('forged-program.*');
-    await system.gateway('forged', config('forged'));
-    const [, seen] = await Promise.all([system.request('forged.Hello.a.SayHello'), program.reply()]);
-    const call = system.request('forged.Hello.b.SayHello');
+    const program = await TestProgram.start(rig, 'forged-program.*');
+    await rig.gateway(config('forged'));
+    const [, seen] = await Promise.all([rig.request('forged.Hello.a.SayHello'), program.reply()]);
+    const call = rig.request('forged.Hello.b.SayHello');
     const request = await program.next();
-    system.nats.publish(seen.replySubject.replace(/\.1(?=\.|$)/, '.2'), '{"message":"forged"}');
+    rig.nats.publish(seen.replySubject.replace(/\.1(?=\.|$)/, '.2'), '{"message":"forged"}');
     request.reply({ message: 'real' });
     assert.deepEqual(await call, { message: 'real' });
   });
 
   it('apply the access rules', async () => {
-    const program = await system.program('guarded-program.*');
-    await system.gateway('guarded', config('guarded', { access: [{ door: 'nats', subject: 'guarded.Hello.public.*' }] }));
-    assert.equal((await system.request('guarded.Hello.admin.SayHello'))['code'], 'DENIED');
-    const [, { subject }] = await Promise.all([system.request('guarded.Hello.public.SayHello'), program.reply()]);
+    const program = await TestProgram.start(rig, 'guarded-program.*');
+    await rig.gateway(config('guarded', { access: [{ door: 'nats', subject: 'guarded.Hello.public.*' }] }));
+    assert.equal((await rig.request('guarded.Hello.admin.SayHello'))['code'], 'DENIED');
+    const [, { subject }] = await Promise.all([rig.request('guarded.Hello.public.SayHello'), program.reply()]);
     assert.equal(subject, 'guarded-program.public');
   });
 
   it('stop idle actors, but none whose request is in flight', async () => {
-    const program = await system.program('idle-program.*');
-    const gateway = await system.gateway('idle', config('idle', { limits: { idleTimeout: '100ms' } }, { timeout: '1m' }));
+    const program = await TestProgram.start(rig, 'idle-program.*');
+    const gateway = await rig.gateway(config('idle', { limits: { idleTimeout: '100ms' } }, { timeout: '1m' }));
     const isActive = async (identity: string) => (await gateway.clusters.where('Hello', identity, { peek: true })).status === 'OK';
-    const busy = system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1m' });
+    const busy = rig.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1m' });
     const request = await program.next();
-    await Promise.all([system.request('idle.Hello.done.SayHello'), program.reply()]);
+    await Promise.all([rig.request('idle.Hello.done.SayHello'), program.reply()]);
     // Although it remembers its requests for a minute.
     await eventually(async () => !(await isActive('done')), { timeoutMs: 30_000 });
     // An actor that is stopping would not get this call, and the error would be UNREACHABLE.
-    const { code } = await system.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1s' });
+    const { code } = await rig.request('idle.Hello.busy.SayHello', {}, { 'Grain-Timeout': '1s' });
     assert.equal(code, 'TIMEOUT');
     request.reply({ message: 'Hi' });
     assert.deepEqual(await busy, { message: 'Hi' });
   });
 
   it('share the identities, and reply to the waiting calls before they leave', async () => {
-    const program = await system.program('shared-program.*');
-    const [first, second] = [await system.gateway('shared', config('shared')), await system.gateway('shared', config('shared'))];
-    const client = await system.join('shared', 'go');
+    const program = await TestProgram.start(rig, 'shared-program.*');
+    const [first, second] = [await rig.gateway(config('shared')), await rig.gateway(config('shared'))];
+    const client = await rig.join('shared', CLIENT);
     const identities = Array.from({ length: 50 }, (_, i) => `user-${i}`);
     const [leaving, staying] = [first, second].map(({ addresses }) => addresses.memberships['shared']);
     const ownedBy = (address = '') => identities.filter((identity) => client.ownerOf(identity, 'Hello') === address);
@@ -388,15 +390,15 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('send no waiting call after an eviction, because another gateway activates the identity', async () => {
-    const program = await system.program('evicted-program.*');
-    const other = await system.join('evicted', 'csharp', [failing]);
-    const gateway = await system.gateway('evicted', config('evicted', { memberships: [system.membership('evicted', 'csharp')] }));
+    const program = await TestProgram.start(rig, 'evicted-program.*');
+    const other = await rig.join('evicted', { dialect: 'csharp', kinds: [failing], types: CLIENT.types });
+    const gateway = await rig.gateway(config('evicted', { memberships: [rig.membership('evicted', { dialect: 'csharp' })] }));
     await eventually(() => other.members.length === 2);
-    const call = (name: string) => system.request('evicted.Hello.a.SayHello', { name }, { 'Grain-Timeout': '25s' });
+    const call = (name: string) => rig.request('evicted.Hello.a.SayHello', { name }, { 'Grain-Timeout': '25s' });
     const calls = [call('1'), call('2')];
     const request = await program.next();
     const { id, address } = gateway.clusters.members().find(({ self }) => self)!;
-    await fetch(`${system.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
+    await fetch(`${rig.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
     await eventually(() => !gateway.status().memberships['evicted']!.ready, { timeoutMs: 20_000 });
     request.reply({ message: 'first' });
     assert.deepEqual(await calls[0], { message: 'first' });
@@ -409,9 +411,9 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('wait for a slow request in flight before they leave', async () => {
-    const program = await system.program('slow-program.*');
-    const gateway = await system.gateway('slow', config('slow', { limits: { drainTimeout: '1m' } }, { timeout: '1m' }));
-    const client = await system.join('slow', 'go');
+    const program = await TestProgram.start(rig, 'slow-program.*');
+    const gateway = await rig.gateway(config('slow', { limits: { drainTimeout: '1m' } }, { timeout: '1m' }));
+    const client = await rig.join('slow', CLIENT);
     const call = HelloClient.of(client, 'a').sayHello({}, { timeoutMs: 60_000 });
     const request = await program.next();
     const drained = gateway.drain();
@@ -424,25 +426,26 @@ describe('gateways with programs', { concurrency: true }, () => {
   });
 
   it('host a kind as soon as its schema is in the bucket', async () => {
-    const program = await system.program('late-program.*');
-    const bucket = await system.nats.jetstream().views.kv('LATE');
+    const program = await TestProgram.start(rig, 'late-program.*');
+    const bucket = await rig.nats.jetstream().views.kv('LATE');
     await bucket.put('other.proto', 'syntax = "proto3"; service Other {}');
-    const gateway = await system.gateway('late', config('late', { schemas: [] }), { schemaBucket: 'LATE' });
+    const gateway = await rig.gateway(config('late', { schemas: [], nats: { prefix: 'late', schemaBucket: 'LATE' } }));
     await eventually(() => assert.match(gateway.status().memberships['late']!.detail, /does not host Hello yet|not a client/));
     await bucket.put(
       'hello.proto',
       'syntax = "proto3"; message Text { string text = 1; } service Hello { rpc Say (Text) returns (Text); }',
     );
     await eventually(() => gateway.status().memberships['late']!.ready, { timeoutMs: 60_000 });
-    const [reply] = await Promise.all([system.request('late.Hello.a.Say'), program.reply({ text: 'Hi' })]);
+    const [reply] = await Promise.all([rig.request('late.Hello.a.Say'), program.reply({ text: 'Hi' })]);
     assert.deepEqual(reply, { text: 'Hi' });
   });
 });
 
 it('a program gets no further request of an identity while a frozen NATS server has the previous one', async () => {
-  const frozen = await system.program('frozen-program.>');
-  const { clusters } = await system.gateway('frozen', {
-    memberships: [system.membership('frozen', 'go')],
+  const frozen = await TestProgram.start(rig, 'frozen-program.>');
+  const { clusters } = await rig.gateway({
+    nats: { prefix: 'frozen' },
+    memberships: [rig.membership('frozen')],
     programs: [{ kind: 'Hello', in: 'frozen', subject: 'frozen-program.{identity}', timeout: '400ms' }],
   });
   const json = 'application/json';
@@ -456,13 +459,13 @@ it('a program gets no further request of an identity while a frozen NATS server 
       body: Buffer.from(''),
       headers: {},
     });
-  system.server.pause();
+  rig.server.pause();
   try {
     for (let i = 0; i < 4; i++) await assert.rejects(call(), { code: 'TIMEOUT' });
   } finally {
-    system.server.resume();
+    rig.server.resume();
   }
   await frozen.reply();
-  await system.nats.flush();
+  await rig.nats.flush();
   assert.deepEqual(frozen.waiting, []);
 });

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { KV } from 'nats';
 import { CounterClient } from '../../../demo/gen/hello_grain.ts';
@@ -9,32 +6,36 @@ import { ByteBudget } from '../../../src/common/byte-budget.ts';
 import { ProgramState } from '../../../src/gateway/programs/program-state.ts';
 import { MemoryStore, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { failing } from '../federation/fixture.ts';
-import { metricsOf, ProgramSystem, type TestProgram } from './fixture.ts';
+import { failing } from '../demo-kinds.ts';
+import { metricsOf } from '../in-process.ts';
+import { Rig } from '../rig.ts';
+import { CLIENT, TestProgram } from './test-program.ts';
 
-const config = (system: ProgramSystem, name: string, state: object = { bucket: name }) => ({
-  memberships: [system.membership(name, 'go')],
+const config = (rig: Rig, name: string, state: object = { bucket: name }) => ({
+  memberships: [rig.membership(name)],
+  nats: { prefix: name },
+  http: {},
   programs: [{ kind: 'Counter', in: name, subject: `${name}-program.{identity}.{method}`, state }],
   limits: { maxPayload: '64KiB' },
 });
 
 describe('the state of a program', () => {
-  let system: ProgramSystem;
+  let rig: Rig;
   let gateway: RunningGateway;
   let program: TestProgram;
   let bucket: KV;
 
   before(async () => {
-    system = await ProgramSystem.start();
-    program = await system.program('a-program.>');
-    gateway = await system.gateway('a', config(system, 'a'));
-    await eventually(() => system.logger.lines.some(({ message }) => message.startsWith('storing state in a NATS bucket')));
-    bucket = await system.nats.jetstream().views.kv('a', { bindOnly: true });
+    rig = await Rig.start({ jetStream: true });
+    program = await TestProgram.start(rig, 'a-program.>');
+    gateway = await rig.gateway(config(rig, 'a'));
+    await eventually(() => rig.logger.lines.some(({ message }) => message.startsWith('storing state in a NATS bucket')));
+    bucket = await rig.nats.jetstream().views.kv('a', { bindOnly: true });
   });
-  after(() => system.close());
+  after(() => rig.close());
 
   const increment = (identity: string, headers?: Record<string, string>) =>
-    system.request(`a.Counter.${identity}.Increment`, { delta: 1 }, headers);
+    rig.request(`a.Counter.${identity}.Increment`, { delta: 1 }, headers);
   /** Makes a call. Returns the body of the request, and what the caller gets. */
   const exchange = async (identity: string, reply: object | string, headers?: Record<string, string>) => {
     const [result, { text }] = await Promise.all([increment(identity), program.reply(reply, headers)]);
@@ -119,38 +120,38 @@ describe('the state of a program', () => {
   });
 
   it('expires after its TTL, also in memory', async () => {
-    const expiring = await system.program('ttl-program.>');
-    await system.gateway('ttl', config(system, 'ttl', { bucket: 'ttl', ttl: '1s' }));
-    const call = async (reply: object) => (await Promise.all([expiring.reply(reply), system.request('ttl.Counter.a.Current')]))[0].text;
+    const expiring = await TestProgram.start(rig, 'ttl-program.>');
+    await rig.gateway(config(rig, 'ttl', { bucket: 'ttl', ttl: '1s' }));
+    const call = async (reply: object) => (await Promise.all([expiring.reply(reply), rig.request('ttl.Counter.a.Current')]))[0].text;
     await call({ state: 1 });
     await eventually(async () => assert.equal(await call({}), '{"state":null,"message":{}}'));
   });
 
   it('can have a TTL that is longer than any timer', async () => {
-    const lasting = await system.program('long-program.>');
-    await system.gateway('long', config(system, 'long', { bucket: 'long', ttl: '87600h' }));
-    const [reply] = await Promise.all([system.request('long.Counter.a.Current'), lasting.reply({ state: 1 })]);
+    const lasting = await TestProgram.start(rig, 'long-program.>');
+    await rig.gateway(config(rig, 'long', { bucket: 'long', ttl: '87600h' }));
+    const [reply] = await Promise.all([rig.request('long.Counter.a.Current'), lasting.reply({ state: 1 })]);
     assert.deepEqual(reply, {});
   });
 
   it('is refused if the bucket has another TTL, and the log says so at the start', async () => {
-    await system.gateway('wrong', config(system, 'wrong', { bucket: 'a', ttl: '1h' }));
+    await rig.gateway(config(rig, 'wrong', { bucket: 'a', ttl: '1h' }));
     const problem = 'NATS bucket a has no TTL: change its TTL to 1h';
-    await eventually(() => system.logger.lines.some(({ level, message }) => level === 'error' && message.includes(problem)));
-    const { code, message } = await system.request('wrong.Counter.a.Current');
+    await eventually(() => rig.logger.lines.some(({ level, message }) => level === 'error' && message.includes(problem)));
+    const { code, message } = await rig.request('wrong.Counter.a.Current');
     assert.match(`${code} ${message}`, new RegExp(`^UNREACHABLE ${problem}`));
   });
 
   it('is not changed by a gateway that was evicted while its request was in flight', async () => {
-    const evicted = await system.program('evicted-program.>');
-    const memberships = [system.membership('evicted', 'csharp')];
-    const other = await system.join('evicted', 'csharp', [failing]);
-    const host = await system.gateway('evicted', { ...config(system, 'evicted', { bucket: 'a' }), memberships });
+    const evicted = await TestProgram.start(rig, 'evicted-program.>');
+    const memberships = [rig.membership('evicted', { dialect: 'csharp' })];
+    const other = await rig.join('evicted', { dialect: 'csharp', kinds: [failing], types: CLIENT.types });
+    const host = await rig.gateway({ ...config(rig, 'evicted', { bucket: 'a' }), memberships });
     await eventually(() => other.members.length === 2);
-    const call = system.request('evicted.Counter.a.Increment', {}, { 'Grain-Timeout': '25s' });
+    const call = rig.request('evicted.Counter.a.Increment', {}, { 'Grain-Timeout': '25s' });
     const request = await evicted.next();
     const { id, address } = host.clusters.members().find(({ self }) => self)!;
-    await fetch(`${system.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
+    await fetch(`${rig.consul.url}/v1/agent/service/deregister/evicted-${id}@${address}`, { method: 'PUT' });
     await eventually(() => !host.status().memberships['evicted']!.ready);
     await bucket.put('hello=2ECounter.a', '30');
     request.reply({ state: 6 });
@@ -160,37 +161,31 @@ describe('the state of a program', () => {
   });
 
   it('survives the end of NATS, and a request stays in flight meanwhile', async () => {
-    const client = CounterClient.of(await system.join('a', 'go'), 'g', { timeoutMs: 60_000 });
+    const client = CounterClient.of(await rig.join('a', CLIENT), 'g', { timeoutMs: 60_000 });
     await Promise.all([client.increment({ delta: 1n }), program.reply({ state: 1 })]);
     const inFlight = client.increment({ delta: 1n }, { headers: { 'Grain-Timeout': '1m' } });
     const request = await program.next();
-    await system.server.kill();
+    await rig.server.kill();
     await eventually(() => gateway.status().nats?.ready === false);
-    await assert.rejects(CounterClient.of(await system.join('a', 'go'), 'h').current(), { reason: 'UNREACHABLE', retryable: true });
-    await system.server.restart();
+    await assert.rejects(CounterClient.of(await rig.join('a', CLIENT), 'h').current(), { reason: 'UNREACHABLE', retryable: true });
+    await rig.server.restart();
     await eventually(() => gateway.status().nats?.ready === true);
-    await eventually(() => system.nats.flush().then(() => true));
+    await eventually(() => rig.nats.flush().then(() => true));
     request.reply({ state: 2, message: { value: 2 } });
     assert.deepEqual([(await inFlight).value, await stored('g')], [2n, '2']);
   });
 });
 
 it('the caller gets no reply of the program if the state cannot be stored, and NATS permissions are named', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'protogate-permissions-'));
-  t.after(() => rmSync(folder, { recursive: true }));
   const gatewayUser = '{ user: gateway, password: p, permissions: { publish: { deny: ["$KV.>", "a-program.denied.*"] } } }';
-  writeFileSync(join(folder, 'nats.conf'), `authorization { users: [${gatewayUser}, { user: all, password: p }] }\nno_auth_user: all`);
-  const system = await ProgramSystem.start({ jetStream: true, flags: ['--config', join(folder, 'nats.conf')] });
-  t.after(() => system.close());
-  const program = await system.program('a-program.>');
-  await system.gateway('a', config(system, 'a'), { url: system.server.url.replace('//', '//gateway:p@') });
-  const [{ code, message }] = await Promise.all([
-    system.request('a.Counter.a.Increment'),
-    program.reply({ state: 1, message: { value: 1 } }),
-  ]);
+  const natsConfig = `authorization { users: [${gatewayUser}, { user: all, password: p }] }\nno_auth_user: all`;
+  const rig = await Rig.forTest(t, { jetStream: true, natsConfig });
+  const program = await TestProgram.start(rig, 'a-program.>');
+  await rig.gateway({ ...config(rig, 'a'), nats: { prefix: 'a', url: rig.natsUrl('gateway', 'p') } });
+  const [{ code, message }] = await Promise.all([rig.request('a.Counter.a.Increment'), program.reply({ state: 1, message: { value: 1 } })]);
   assert.equal(code, 'UNREACHABLE');
   assert.match(String(message), /^NATS bucket a did not save the state of Counter\/a/);
-  assert.match(String((await system.request('a.Counter.denied.Current'))['message']), /does not permit .* a-program.denied.Current/);
+  assert.match(String((await rig.request('a.Counter.denied.Current'))['message']), /does not permit .* a-program.denied.Current/);
 });
 
 it('states stay in memory only up to a total size', async () => {

@@ -1,34 +1,27 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
-import { connect, headers, type Msg, type NatsConnection, type ServiceInfo, type ServiceStats } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ActorSystem, EncodedMessage, loadConfig, Props, Remote, type RunningGateway, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
-import { recordingLogger } from '../nats-api/echo-client.ts';
+import { before, describe, it } from 'node:test';
+import { headers, type Msg, type ServiceInfo, type ServiceStats } from 'nats';
+import { ActorSystem, EncodedMessage, Props, Remote, type RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
+const rig = await Rig.forFile();
+const { nats: client, logger } = rig;
+const memberships = [rig.membership('dotnet', { dialect: 'csharp', cluster: 'routes' })];
+
 describe('a gateway with routes, access rules and service discovery', () => {
-  let folder: string;
-  let consul: ConsulServer;
-  let server: NatsServer;
-  let client: NatsConnection;
   let host: RunningGateway;
   let gateway: RunningGateway;
-  const logger = recordingLogger();
   // A node outside the cluster, with an actor that is not virtual.
   const node = new ActorSystem();
   const remote = new Remote(node);
   const received: string[] = [];
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'protogate-routes-'));
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start(), remote.start()]);
-    client = await connect({ servers: server.url });
+    await remote.start();
+    rig.after(() => remote.shutdown());
     node.root.spawnNamed(
       Props.fromFunction((ctx) => {
         if (!(ctx.message instanceof EncodedMessage)) return;
@@ -37,10 +30,11 @@ describe('a gateway with routes, access rules and service discovery', () => {
       }),
       'echo',
     );
-    host = await start({ host: moduleInCheckout('test/gateway/routes/legacy-module.ts') });
-    gateway = await start({
-      nats: { url: server.url },
-      http: { listen: '127.0.0.1:0' },
+    host = await rig.gateway({ memberships, host: 'test/gateway/routes/legacy-module.ts' });
+    gateway = await rig.gateway({
+      memberships,
+      nats: {},
+      http: {},
       limits: { requestTimeout: '1s' },
       fieldNames: 'ignoreCase',
       routes: [
@@ -79,30 +73,6 @@ describe('a gateway with routes, access rules and service discovery', () => {
     await eventually(() => assert.equal(gateway.clusters.kinds().length, 2), PATIENT);
     await client.flush();
   });
-  after(async () => {
-    await client.close();
-    for (const running of [gateway, host]) {
-      await running.drain();
-      await running.close();
-    }
-    await remote.shutdown();
-    await Promise.all([consul.stop(), server.stop()]);
-    await rm(folder, { recursive: true, force: true });
-  });
-
-  async function start(sections: object): Promise<RunningGateway> {
-    const file = join(folder, `${Object.keys(sections).join('-')}.json`);
-    const membership = {
-      name: 'dotnet',
-      dialect: 'csharp',
-      cluster: 'routes',
-      listen: '127.0.0.1:0',
-      provider: { consul: { url: consul.url } },
-    };
-    await writeFile(file, JSON.stringify({ memberships: [membership], schemas: [join(PACKAGE_FOLDER, 'proto/demo')], ...sections }));
-    const { config } = await loadConfig({ file, env: {} });
-    return startGateway(config, { logger, signal: new AbortController().signal });
-  }
 
   async function ask(
     subject: string,

@@ -1,44 +1,31 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
-import { connect, headers, type NatsConnection } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { Cluster, consul as consulProvider, EncodedMessage, loadConfig, type RunningGateway, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { recordingLogger } from '../nats-api/echo-client.ts';
+import { before, describe, it } from 'node:test';
+import { headers } from 'nats';
+import { type Cluster, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const TYPE = 'hello.HelloRequest';
 const hello = (name: string) => new EncodedMessage(TYPE, Buffer.concat([Buffer.from([0x0a, name.length]), Buffer.from(name)]));
 
+const rig = await Rig.forFile();
+const { nats: client, logger } = rig;
+
 describe('routes between NATS and topics, with two gateways of one queue group', () => {
-  let folder: string;
-  let consul: ConsulServer;
-  let server: NatsServer;
-  let client: NatsConnection;
   let cluster: Cluster;
   const gateways: RunningGateway[] = [];
-  const logger = recordingLogger();
   const out: string[] = [];
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'protogate-topics-'));
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
-    client = await connect({ servers: server.url });
     client.subscribe('prices.out', {
       callback: (_, { headers: given, data }) =>
         void out.push(`${given?.get('Grain-Type')} ${given?.get('Content-Type')} ${Buffer.from(data)}`),
     });
     await client.flush();
-    const file = join(folder, 'gateway.json');
     const config = {
-      memberships: [
-        { name: 'dotnet', dialect: 'csharp', cluster: 'topics', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } },
-      ],
-      nats: { url: server.url },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+      memberships: [rig.membership('dotnet', { dialect: 'csharp' })],
+      nats: {},
       limits: { requestTimeout: '30s' },
       routes: [
         { subject: 'news.*', topic: 'news-$1' },
@@ -46,24 +33,9 @@ describe('routes between NATS and topics, with two gateways of one queue group',
         { topic: 'prices', subject: 'prices.out' },
       ],
     };
-    await writeFile(file, JSON.stringify(config));
-    for (let i = 0; i < 2; i++) {
-      const loaded = await loadConfig({ file, env: {} });
-      gateways.push(await startGateway(loaded.config, { logger, signal: new AbortController().signal }));
-    }
-    cluster = new Cluster({ dialect: 'csharp', cluster: 'topics', provider: consulProvider({ url: consul.url }) });
-    await cluster.join();
+    for (let i = 0; i < 2; i++) gateways.push(await rig.gateway(config));
+    cluster = await rig.join('dotnet', { dialect: 'csharp' });
     await eventually(() => gateways.every((gateway) => gateway.status().ready), PATIENT);
-  });
-  after(async () => {
-    await client.close();
-    for (const gateway of gateways) {
-      await gateway.drain();
-      await gateway.close();
-    }
-    await cluster.leave();
-    await Promise.all([consul.stop(), server.stop()]);
-    await rm(folder, { recursive: true, force: true });
   });
 
   it('publish messages from a subject to the topic in order, with the message type of the route or of the header', async () => {

@@ -17,10 +17,10 @@ import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
 import { compileBucket } from '../../../src/gateway/schemas/compile-bucket.ts';
 import { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
-import { loadConfig, type RunningGateway, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import type { RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const proto = (fields: string): string =>
@@ -305,43 +305,33 @@ describe('unknown fields', () => {
 });
 
 describe('a gateway with schemas in a NATS bucket', () => {
-  let consul: ConsulServer;
-  let server: NatsServer;
+  let rig: Rig;
   let client: NatsConnection;
   const gateways: RunningGateway[] = [];
   let bucket: KV;
 
   const start = async (prefix: string, logger = recordingLogger()): Promise<void> => {
-    const file = join(await mkdtemp(join(tmpdir(), 'protogate-bucket-')), 'gateway.json');
     const config = {
-      memberships: [{ name: 'm', dialect: 'csharp', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
-      nats: { url: server.url, schemaBucket: 'SCHEMAS', prefix },
+      memberships: [rig.membership('m', { dialect: 'csharp' })],
+      nats: { schemaBucket: 'SCHEMAS', prefix },
+      schemas: [],
       streams: [
         {
           ...{ stream: 'GREETINGS', durable: prefix, filter: 'greetings.*', deadLetter: { stream: 'DEAD' } },
           route: { kind: 'Greeter', identity: '$1', type: 'hello.HelloRequest' },
         },
       ],
-      host: moduleInCheckout('test/gateway/greeter-module.ts'),
+      host: 'test/gateway/greeter-module.ts',
     };
-    await writeFile(file, JSON.stringify(config));
-    const { config: loaded } = await loadConfig({ file, env: {} });
-    gateways.push(await startGateway(loaded, { logger, signal: AbortSignal.timeout(60_000) }));
+    gateways.push(await rig.gateway(config, logger));
   };
 
   before(async () => {
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-    client = await connect({ servers: server.url });
+    rig = await Rig.start({ jetStream: true });
+    client = rig.nats;
     await (await client.jetstreamManager()).streams.add({ name: 'GREETINGS', subjects: ['greetings.*'] });
   });
-  after(async () => {
-    await client.close();
-    for (const gateway of gateways) {
-      await gateway.drain();
-      await gateway.close();
-    }
-    await Promise.all([consul.stop(), server.stop()]);
-  });
+  after(() => rig.close());
 
   const isReady = () => gateways.every((gateway) => gateway.status().ready);
   const greet = async (prefix = 'grain') => {
@@ -389,8 +379,8 @@ describe('a gateway with schemas in a NATS bucket', () => {
     await bucket.put('hello/hello.proto', hello);
     await eventually(async () => (await greet()).error === '', PATIENT);
     await client.close();
-    await server.restart();
-    client = await connect({ servers: server.url });
+    await rig.server.restart();
+    client = await connect({ servers: rig.server.url });
     await eventually(isReady, PATIENT);
     assert.equal((await greet()).error, '');
     await (await client.jetstream().views.kv('SCHEMAS')).delete('hello/hello.proto');

@@ -1,34 +1,23 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { connect } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { DeadLetterSummary } from '../../../src/gateway/api/dead-letters.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually, type GatewayProcess } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const LETTERS = 300;
 const REPLAYED = 20;
 
 it('no dead letter is lost if the gateway is killed during a replay', async (context) => {
-  const cleanups: (() => unknown)[] = [];
-  context.after(async () => {
-    for (const clean of cleanups.reverse()) await clean();
-  });
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-  cleanups.push(() => Promise.all([consul.stop(), server.stop()]));
-  const client = await connect({ servers: server.url });
-  cleanups.push(() => client.close());
+  const rig = await Rig.forTest(context, { jetStream: true });
+  const client = rig.nats;
   const { streams } = await client.jetstreamManager();
   await streams.add({ name: 'MOODS', subjects: ['moods.*'] });
   const config = {
-    memberships: [{ name: 'm', dialect: 'go', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-    host: moduleInCheckout('test/gateway/routes/legacy-module.ts'),
+    nats: {},
+    http: {},
+    host: 'test/gateway/routes/legacy-module.ts',
     streams: [
       {
         ...{ stream: 'MOODS', durable: 'protogate', filter: 'moods.*', deadLetter: { stream: 'MOODS_DLQ' } },
@@ -36,12 +25,7 @@ it('no dead letter is lost if the gateway is killed during a replay', async (con
       },
     ],
   };
-  const start = async () => {
-    const gateway = await GatewayProcess.start(config);
-    cleanups.push(() => gateway.process.kill());
-    return gateway;
-  };
-  const gateway = await start();
+  const gateway = await rig.gatewayProcess(config);
   const dlq = (of: GatewayProcess, ...args: readonly string[]) =>
     run(['dlq', ...args], { env: { PROTOGATE_URL: `http://${of.addresses.http}` } });
   const letters = async (of: GatewayProcess) =>
@@ -66,7 +50,7 @@ it('no dead letter is lost if the gateway is killed during a replay', async (con
   await killed;
   assert.notEqual((await replaying).code, 0, 'the command reports the failure');
 
-  const next = await start();
+  const next = await rig.gatewayProcess(config);
   const kept = new Set((await letters(next)).filter(({ sequence }) => sequence <= first).map(({ id }) => id));
   const { last_seq } = (await streams.info('MOODS')).state;
   const back = await Promise.all(

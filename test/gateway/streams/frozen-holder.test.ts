@@ -1,14 +1,13 @@
 // A frozen gateway is not dead. The kernel keeps its connections open and fills their buffers. When the process continues, it still trusts
 // its old state until it checks the time.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually, type GatewayProcess } from '../../../src/kit/testkit/index.ts';
 import { ledgerCodec, openStore } from '../../soak/ledger.ts';
+import { metricOf } from '../in-process.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000, everyMs: 100 };
 /** Must be odd: if both gateways pulled, the server would alternate between them, and each gateway would get messages of every key. */
@@ -17,53 +16,35 @@ const PUBLISH_EVERY_MS = 25;
 const BURST = 400;
 
 it('an ordered stream loses no message and keeps its order if the gateway with the lease freezes and continues', async (context) => {
-  const cleanups: (() => unknown)[] = [];
-  context.after(async () => {
-    for (const clean of cleanups.reverse()) await clean();
-  });
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-  cleanups.push(() => Promise.all([consul.stop(), server.stop()]));
+  const rig = await Rig.forTest(context, { jetStream: true });
+  const { server, nats: client } = rig;
   process.env['LEDGER_NATS'] = server.url;
   // Some messages must be in flight when the gateway freezes.
   process.env['LEDGER_PAUSE_MS'] = '20';
   const { store, connection } = await openStore(server.url);
-  const client = await connect({ servers: server.url });
-  cleanups.push(async () => {
+  rig.after(() => {
     store.close();
-    await Promise.all([connection.close(), client.close()]);
+    return connection.close();
   });
   const manager = await client.jetstreamManager();
   await manager.streams.add({ name: 'LEDGER', subjects: ['ledger.*'] });
 
-  const membership = {
-    ...{ name: 'm', dialect: 'go', cluster: 'ledgers', listen: '127.0.0.1:0', memberTtl: '5s' },
-    wire: { types: ['hello.HelloRequest', 'hello.HelloResponse'] },
-    provider: { consul: { url: consul.url } },
-  };
+  const membership = rig.membership('m', { memberTtl: '5s', wire: { types: ['hello.HelloRequest', 'hello.HelloResponse'] } });
   const route = { kind: 'Ledger', identity: '$1', type: 'hello.HelloRequest', contentType: 'application/json', timeout: '5s' };
   const config = {
     memberships: [membership],
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+    nats: {},
+    http: {},
     // All messages are valid, so all errors are temporary.
     streams: [
       { stream: 'LEDGER', durable: 'ledgers', filter: 'ledger.*', ordered: 'key', route, maxDeliver: 1000, backoff: ['100ms', '500ms'] },
     ],
   };
-  const start = async (of: object) => {
-    const gateway = await GatewayProcess.start(of);
-    cleanups.push(() => gateway.process.kill());
-    return gateway;
-  };
   const [host, holder] = await Promise.all([
-    start({ memberships: [membership], host: moduleInCheckout('test/soak/ledger-module.ts') }),
-    start(config),
+    rig.gatewayProcess({ memberships: [membership], host: 'test/soak/ledger-module.ts', schemas: [] }),
+    rig.gatewayProcess(config),
   ]);
-  const acked = async ({ addresses }: GatewayProcess) => {
-    const metrics = await (await fetch(`http://${addresses.http}/metrics`)).text();
-    return Number(/^protogate_stream_acked_total\{[^}]*\} (\d+)$/m.exec(metrics)?.[1]);
-  };
+  const acked = (gateway: GatewayProcess) => metricOf(gateway, 'protogate_stream_acked_total');
 
   let published = 0;
   const publish = async () => {
@@ -72,13 +53,13 @@ it('an ordered stream loses no message and keeps its order if the gateway with t
   };
   const burst = (count: number) => Promise.all(Array.from({ length: count }, publish));
   const over = new AbortController();
-  cleanups.push(() => over.abort());
+  rig.after(() => over.abort());
   const publishing = (async () => {
     for (; !over.signal.aborted; await sleep(PUBLISH_EVERY_MS)) await publish();
   })();
 
   await eventually(async () => (await acked(holder)) > 0, PATIENT);
-  const other = await start(config);
+  const other = await rig.gatewayProcess(config);
   assert.equal(await acked(other), 0, 'waits for the lease');
 
   holder.process.signal('SIGSTOP');

@@ -1,16 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { AckPolicy, connect, nanos } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { loadConfig, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { AckPolicy, nanos } from 'nats';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
 import { received, SLOW_MS } from '../hanging-module.ts';
-import { recordingLogger } from '../nats-api/echo-client.ts';
+import { metricOf } from '../in-process.ts';
+import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 const [OTHERS, EACH, HANGING, ATTEMPTS, MAX_IN_FLIGHT] = [10, 6, 2, 3, 16];
@@ -18,14 +13,8 @@ const [OTHERS, EACH, HANGING, ATTEMPTS, MAX_IN_FLIGHT] = [10, 6, 2, 3, 16];
 const ACK_WAIT_MS = 1000;
 
 it('if an actor hangs, only its own messages become dead letters; a slow actor receives its message exactly once', async (context) => {
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-hanging-'));
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-  const client = await connect({ servers: server.url });
-  context.after(async () => {
-    await client.close();
-    await Promise.all([consul.stop(), server.stop()]);
-    await rm(folder, { recursive: true, force: true });
-  });
+  const rig = await Rig.forTest(context, { jetStream: true });
+  const client = rig.nats;
   const manager = await client.jetstreamManager();
   await manager.streams.add({ name: 'TASKS', subjects: ['tasks.*'] });
   const durable = {
@@ -40,13 +29,10 @@ it('if an actor hangs, only its own messages become dead letters; a slow actor r
   await publish('slow', 's');
   for (let i = 0; i < OTHERS * EACH; i++) await publish(`free-${i % OTHERS}`, String(i).padStart(2, '0'));
 
-  const file = join(folder, 'gateway.json');
-  const config = {
-    memberships: [{ name: 'm', dialect: 'go', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-    host: moduleInCheckout('test/gateway/hanging-module.ts'),
+  const gateway = await rig.gateway({
+    nats: {},
+    http: {},
+    host: 'test/gateway/hanging-module.ts',
     streams: [
       {
         ...{ stream: 'TASKS', durable: 'protogate', filter: 'tasks.*', ordered: 'key' },
@@ -61,20 +47,8 @@ it('if an actor hangs, only its own messages become dead letters; a slow actor r
         },
       },
     ],
-  };
-  await writeFile(file, JSON.stringify(config));
-  const gateway = await startGateway((await loadConfig({ file, env: {} })).config, {
-    logger: recordingLogger(),
-    signal: AbortSignal.timeout(60_000),
   });
-  context.after(async () => {
-    await gateway.drain();
-    await gateway.close();
-  });
-  const metric = async (name: string) => {
-    const metrics = await (await fetch(`http://${gateway.addresses.http}/metrics`)).text();
-    return Number(new RegExp(`^protogate_stream_${name}\\{[^}]*\\} (\\d+)$`, 'm').exec(metrics)?.[1]);
-  };
+  const metric = (name: string) => metricOf(gateway, `protogate_stream_${name}`);
 
   let maxPending = 0;
   await eventually(async () => {

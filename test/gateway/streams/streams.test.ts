@@ -1,50 +1,32 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { basename } from 'node:path';
+import { before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, headers, type NatsConnection } from 'nats';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { headers } from 'nats';
 import type { DeadLetter, DeadLetterSummary } from '../../../src/gateway/api/dead-letters.ts';
 import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.ts';
-import {
-  Cluster,
-  type Context,
-  EncodedMessage,
-  consul as inConsul,
-  loadConfig,
-  type RunningGateway,
-  startGateway,
-} from '../../../src/index.ts';
-import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { type Context, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
-import { recordingLogger } from '../nats-api/echo-client.ts';
+import { metricOf } from '../in-process.ts';
+import { natsHeaders, Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
+const rig = await Rig.forFile({ jetStream: true });
+const { nats: client, logger } = rig;
+
 describe('a gateway with a stream and its dead letters', () => {
-  let folder: string;
-  let consul: ConsulServer;
-  let server: NatsServer;
-  let client: NatsConnection;
   let gateway: RunningGateway;
-  const logger = recordingLogger();
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'protogate-streams-'));
-    [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-    client = await connect({ servers: server.url });
     await (await client.jetstreamManager()).streams.add({ name: 'MOODS', subjects: ['moods.*', 'asked.>'] });
     await (await client.jetstreamManager()).streams.add({ name: 'TWICE', subjects: ['twice.*'] });
-    const file = join(folder, 'gateway.json');
-    const config = {
-      memberships: [{ name: 'dotnet', dialect: 'csharp', cluster: 'c', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } }],
-      nats: { url: server.url },
-      http: { listen: '127.0.0.1:0' },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      host: moduleInCheckout('test/gateway/routes/legacy-module.ts'),
+    gateway = await rig.gateway({
+      memberships: [rig.membership('dotnet', { dialect: 'csharp' })],
+      nats: {},
+      http: {},
+      host: 'test/gateway/routes/legacy-module.ts',
       routes: [
         { subject: 'asked.*', kind: 'hello.Moody', identity: '$1', type: 'hello.HelloRequest' },
         { subject: 'other.*', kind: 'hello.Moody', identity: '$1', type: 'hello.HelloRequest' },
@@ -67,26 +49,13 @@ describe('a gateway with a stream and its dead letters', () => {
         { door: 'http', token: 'operator' },
         { door: 'http', token: 'caller', kinds: ['hello.Moody'] },
       ],
-    };
-    await writeFile(file, JSON.stringify(config));
-    const loaded = await loadConfig({ file, env: {} });
-    gateway = await startGateway(loaded.config, { logger, signal: AbortSignal.timeout(60_000), originOf: loaded.originOf });
-  });
-  after(async () => {
-    await gateway.drain();
-    await gateway.close();
-    await client.close();
-    await Promise.all([consul.stop(), server.stop()]);
-    await rm(folder, { recursive: true, force: true });
+    });
   });
 
   const dlq = (args: readonly string[], token = 'operator') =>
     run(['dlq', ...args], { env: { PROTOGATE_URL: `http://${gateway.addresses.http}`, PROTOGATE_TOKEN: token } });
   const letters = async () => JSON.parse((await dlq(['ls', 'MOODS_DLQ', '--json'])).stdout) as DeadLetterSummary[];
-  const metric = async (name: string) =>
-    new RegExp(`^protogate_stream_${name}\\{[^}]*\\} (\\d+)$`, 'm').exec(
-      await (await fetch(`http://${gateway.addresses.http}/metrics`)).text(),
-    )?.[1];
+  const metric = (name: string) => metricOf(gateway, `protogate_stream_${name}`);
 
   it('warns about a route for subjects that the stream also stores', () => {
     const warnings = logger.lines.filter(({ message }) => message.includes('get the reply of the stream'));
@@ -144,7 +113,7 @@ describe('a gateway with a stream and its dead letters', () => {
     assert.equal(Buffer.from(shown.body ?? '', 'base64').toString(), '{"name":"x"}');
     assert.match((await dlq(['show', 'MOODS_DLQ', String(unread.sequence)])).stdout, /^code: BAD_REQUEST$[\s\S]*\n\nno JSON\n$/m);
     assert.match((await dlq(['ls'])).stdout, /MOODS_DLQ +MOODS +2 /);
-    assert.equal(await metric('dead_lettered_total'), '2');
+    assert.equal(await metric('dead_lettered_total'), 2);
   });
 
   it('keeps messages while no actor of the kind replies, even for longer than maxDeliver attempts take', async () => {
@@ -154,16 +123,16 @@ describe('a gateway with a stream and its dead letters', () => {
     await eventually(() => logger.lines.some(waits), PATIENT);
     // Wake the actors between two attempts of the first nine messages, which have only one attempt left: 5 to 6 s after the log line.
     await sleep(5500);
-    await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: typed() });
-    await eventually(async () => assert.equal(await metric('acked_total'), '20'), PATIENT);
-    assert.equal(await metric('dead_lettered_total'), '2');
+    await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: natsHeaders({ 'Grain-Type': 'hello.HelloRequest' }) });
+    await eventually(async () => assert.equal(await metric('acked_total'), 20), PATIENT);
+    assert.equal(await metric('dead_lettered_total'), 2);
   });
 
   it('replays a dead letter with its original id within the duplicate window', async () => {
     const before = await metric('acked_total');
     const [tried] = (await letters()).filter(({ code }) => code === 'TIMEOUT') as [DeadLetterSummary];
     assert.deepEqual(await dlq(['replay', 'MOODS_DLQ', String(tried.sequence)]), { code: 0, stdout: 'replayed 1\n', stderr: '' });
-    await eventually(async () => Number(await metric('acked_total')) === Number(before) + 1, PATIENT);
+    await eventually(async () => (await metric('acked_total')) === before + 1, PATIENT);
     const replayed = await (await client.jetstreamManager()).streams.getMessage('MOODS', { last_by_subj: 'moods.roger' });
     assert.equal(replayed.header.get('Grain-Message-Id'), 'mood-1');
     assert.equal(replayed.header.get('X-Tenant'), 'north');
@@ -180,7 +149,7 @@ describe('a gateway with a stream and its dead letters', () => {
     assert.deepEqual(await letters(), []);
   });
 
-  it('keeps messages while a second kind with the same short name exists', async (t) => {
+  it('keeps messages while a second kind with the same short name exists', async () => {
     const received: string[] = [];
     const join = async (kind: string) => {
       const receive = (ctx: Context) => {
@@ -189,9 +158,7 @@ describe('a gateway with a stream and its dead letters', () => {
         ctx.respond(ctx.message);
       };
       const kinds = [{ names: kind, create: () => ({ receive }) }];
-      const member = new Cluster({ dialect: 'csharp', cluster: 'c', provider: inConsul({ url: consul.url }), kinds });
-      t.after(() => member.leave());
-      await member.join();
+      const member = await rig.join('dotnet', { dialect: 'csharp', kinds });
       await eventually(() => gateway.clusters.kinds().some((info) => info.kind === kind), PATIENT);
       return member;
     };
@@ -220,9 +187,3 @@ describe('a gateway with a stream and its dead letters', () => {
     }
   });
 });
-
-function typed() {
-  const made = headers();
-  made.set('Grain-Type', 'hello.HelloRequest');
-  return made;
-}

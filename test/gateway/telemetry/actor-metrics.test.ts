@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { Registry } from 'prom-client';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
 import { ActorMetricsRegistry } from '../../../src/gateway/telemetry/actor-metrics.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { ActorSystem, EncodedMessage, Props } from '../../../src/member/actor/index.ts';
 import { heapBytes } from '../../heap-bytes.ts';
+import { startInProcess, staticMembership } from '../in-process.ts';
 
 describe('actor metrics', () => {
   it('have the names of Proto.OpenTelemetry and a membership label', async () => {
@@ -63,28 +56,8 @@ describe('actor metrics', () => {
   });
 
   it('are in /metrics for each hosted kind', async (t) => {
-    const membership = {
-      name: 'm',
-      dialect: 'go',
-      cluster: 'c',
-      listen: '127.0.0.1:0',
-      provider: { static: { members: ['127.0.0.1:1'] } },
-    };
-    const settings = {
-      memberships: [membership],
-      http: { listen: '127.0.0.1:0' },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      host: moduleInCheckout('test/gateway/greeter-module.ts'),
-    };
-    const folder = await mkdtemp(join(tmpdir(), 'protogate-metrics-'));
-    const file = join(folder, 'gateway.json');
-    await writeFile(file, JSON.stringify(settings));
-    const { config } = await loadConfig({ file, env: {} });
-    const gateway = await startGateway(config, { logger: silentLogger, signal: new AbortController().signal });
-    t.after(async () => {
-      await gateway.close();
-      await rm(folder, { recursive: true });
-    });
+    const memberships = [staticMembership(['127.0.0.1:1'])];
+    const gateway = await startInProcess(t, { memberships, http: {}, host: 'test/gateway/greeter-module.ts' });
     const url = `http://${gateway.addresses.http}`;
     const headers = { 'content-type': 'application/json', 'grain-type': 'hello.HelloRequest' };
     for (let i = 0; i < 3; i++) assert.ok((await fetch(`${url}/v1/grains/Greeter/Roger/-`, { method: 'POST', headers, body: '{}' })).ok);

@@ -1,26 +1,14 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
 import { type Logger, silentLogger } from '../../../src/common/logger.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { startInProcess, staticMembership } from '../in-process.ts';
 import { store } from '../persistent-module.ts';
 
 it('each time an identity has two activations, this is counted in /metrics and logged exactly once', async (t) => {
   const lines: string[] = [];
   const logger: Logger = { ...silentLogger, warn: (_, message) => void lines.push(message), child: () => logger };
-  const settings = [
-    ...['name=m', 'dialect=csharp', 'cluster=twins', 'listen=127.0.0.1:0', 'provider.static.members[0]=127.0.0.1:1'].map(
-      (setting) => `memberships[0].${setting}`,
-    ),
-    ...['http.listen=127.0.0.1:0', `schemas[0]=${join(PACKAGE_FOLDER, 'proto/demo')}`],
-    `host=${moduleInCheckout('test/gateway/persistent-module.ts')}`,
-  ];
-  const { config } = await loadConfig({ env: {}, settings });
-  const gateway = await startGateway(config, { logger, signal: new AbortController().signal });
-  t.after(() => gateway.close());
+  const memberships = [staticMembership(['127.0.0.1:1'], { dialect: 'csharp' })];
+  const gateway = await startInProcess(t, { memberships, http: {}, host: 'test/gateway/persistent-module.ts' }, logger);
   const url = `http://${gateway.addresses.http}`;
   const increment = async (identity: string) => {
     const headers = { 'content-type': 'application/json' };

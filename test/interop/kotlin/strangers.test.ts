@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { silentLogger } from '../../../src/common/logger.ts';
-import { loadConfig } from '../../../src/gateway/load-config.ts';
-import { startGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { type PID, Props } from '../../../src/member/actor/index.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
+import { startInProcess, staticMembership } from '../../gateway/in-process.ts';
 import { add, encode, joinClassic, locate, startKotlinNode } from './classic-cluster.ts';
 import { type Delivery, HELLO_PROTO, KotlinCodec } from './kotlin-codec.ts';
 
@@ -55,15 +50,8 @@ test('a client outside the cluster cannot end actors, or make this process forge
 
 test('a gateway forwards no body that a Kotlin node cannot decode, because the node would end the stream', async (t) => {
   const node = await startKotlinNode(t, { kinds: { Hello: () => () => undefined } });
-  const folder = await mkdtemp(join(tmpdir(), 'protogate-strangers-'));
-  t.after(() => rm(folder, { recursive: true }));
-  const file = join(folder, 'gateway.yaml');
-  const members = `{ static: { members: [{ address: "${node.address}", kinds: [Hello] }] } }`;
-  const membership = `{ name: kotlin, dialect: classic, cluster: k, listen: "127.0.0.1:0", provider: ${members} }`;
-  await writeFile(file, `memberships: [${membership}]\nschemas: ["${join(import.meta.dirname, '../../../proto/demo')}"]\n`);
-  const { config } = await loadConfig({ file, env: {} });
-  const gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-  t.after(() => gateway.close());
+  const memberships = [staticMembership([{ address: node.address, kinds: ['Hello'] }], { name: 'kotlin', dialect: 'classic' })];
+  const gateway = await startInProcess(t, { memberships });
   const fields = {
     type_names: ['hello.HelloRequest'],
     target_names: ['Hello/a'],

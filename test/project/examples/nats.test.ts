@@ -4,46 +4,38 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { connect, type NatsConnection } from 'nats';
 import { CACHE, lastLine, pythonPackages } from '../../../demo/python.ts';
 import { examplesFor } from '../../../src/cli/demo/examples.ts';
-import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { loadConfig, type RunningGateway, silentLogger, startGateway } from '../../../src/index.ts';
-import { ConsulServer, eventually, GatewayProcess, ManagedProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { loadConfig, silentLogger, startGateway } from '../../../src/index.ts';
+import { eventually, ManagedProcess } from '../../../src/kit/testkit/index.ts';
+import { Rig } from '../../gateway/rig.ts';
 import { example, goModules, hasJq, natsTool } from './tools.ts';
 
 const exec = promisify(execFile);
 
 describe('the actors in examples/', () => {
-  let consul: ConsulServer;
-  let nats: NatsServer;
-  let gateway: RunningGateway;
-  let client: NatsConnection;
+  let rig: Rig;
 
   before(async () => {
-    [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
+    rig = await Rig.start({ jetStream: true });
     const { config } = await loadConfig({
       file: example('programs.yaml'),
-      env: { CONSUL_URL: consul.url, NATS_URL: nats.url, HTTP_LISTEN: '127.0.0.1:0' },
+      env: { CONSUL_URL: rig.consul.url, NATS_URL: rig.server.url, HTTP_LISTEN: '127.0.0.1:0' },
     });
-    gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
-    client = await connect({ servers: nats.url });
+    const gateway = await startGateway(config, { logger: silentLogger, signal: AbortSignal.timeout(60_000) });
+    rig.after(() => gateway.close());
     await mkdir(CACHE, { recursive: true });
   });
-  after(async () => {
-    await Promise.all([gateway.close(), client.close()]);
-    await Promise.all([consul.stop(), nats.stop()]);
-  });
+  after(() => rig.close());
 
   /** All programs use the same bucket. So each of them must also read the state of an earlier one. */
   let sharedValue = 0;
 
   /** @param reason of the error for a negative value */
   async function check(reason: string | undefined, command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<void> {
-    const program = await ManagedProcess.start(command, args, { env: { NATS_URL: nats.url, ...env } });
+    const program = await ManagedProcess.start(command, args, { env: { NATS_URL: rig.server.url, ...env } });
     const call = async (target: string, body = {}) =>
-      (await client.request(`grain.Counter.${target}`, JSON.stringify(body), { timeout: 30_000 })).json<Record<string, unknown>>();
+      (await rig.nats.request(`grain.Counter.${target}`, JSON.stringify(body), { timeout: 30_000 })).json<Record<string, unknown>>();
     try {
       await eventually(async () => assert.deepEqual(await call('a.Current'), {}, program.log.join('\n')), { timeoutMs: 60_000 });
       assert.deepEqual([await call('a.Increment', { delta: 2 }), await call('a.Increment')], [{ value: '2' }, { value: '2' }]);
@@ -54,7 +46,7 @@ describe('the actors in examples/', () => {
     } finally {
       await program.kill();
       await eventually(() =>
-        client.request('actor.Counter.a.Current').then(
+        rig.nats.request('actor.Counter.a.Current').then(
           () => false,
           ({ code }) => code === '503',
         ),
@@ -83,30 +75,18 @@ describe('the actors in examples/', () => {
 });
 
 describe('the clients in examples/', () => {
-  let consul: ConsulServer;
-  let nats: NatsServer;
-  let gateway: GatewayProcess;
+  let rig: Rig;
 
   before(async () => {
-    [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
-    gateway = await GatewayProcess.start({
-      memberships: [
-        { name: 'dotnet', dialect: 'csharp', cluster: 'examples', listen: '127.0.0.1:0', provider: { consul: { url: consul.url } } },
-      ],
-      nats: { url: nats.url },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-      host: moduleInCheckout('demo/host.ts'),
-    });
+    rig = await Rig.start();
+    await rig.gatewayProcess({ memberships: [rig.membership('dotnet', { dialect: 'csharp' })], nats: {}, host: 'demo/host.ts' });
     await mkdir(CACHE, { recursive: true });
   });
-  after(async () => {
-    await gateway.stop();
-    await Promise.all([consul.stop(), nats.stop()]);
-  });
+  after(() => rig.close());
 
   /** Returns the lines that the program prints. Rejects, with its output, if the exit code is not 0. */
   async function run(program: string, args: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Promise<string[]> {
-    const { stdout } = await exec(program, args, { env: { ...process.env, NATS_URL: nats.url, ...env }, timeout: 120_000 });
+    const { stdout } = await exec(program, args, { env: { ...process.env, NATS_URL: rig.server.url, ...env }, timeout: 120_000 });
     return stdout.trim().split('\n');
   }
   const expectedOutput = (language: string) => [
@@ -157,7 +137,9 @@ describe('the clients in examples/', () => {
   it('the nats command that protogate demo prints works', async (context) => {
     const path = await natsTool(context);
     if (path === undefined) return;
-    const commands = examplesFor({ memberships: {}, nats: nats.url, http: '127.0.0.1:8080' }, path).flatMap((example) => example.commands);
+    const commands = examplesFor({ memberships: {}, nats: rig.server.url, http: '127.0.0.1:8080' }, path).flatMap(
+      (example) => example.commands,
+    );
     const [line] = await run('sh', ['-c', commands.find((command) => command.startsWith('nats '))!], { PATH: path });
     assert.equal(line, '{"value":"1"}');
   });

@@ -9,45 +9,39 @@ import { parse } from 'yaml';
 import { CartKind } from '../../../examples/typescript/gen/shop_grain.ts';
 import { Cart, ItemSchema } from '../../../examples/typescript/gen/shop_pb.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer, Peer, skipWithout } from '../../../src/kit/testkit/index.ts';
+import { eventually, type GatewayProcess, type Peer, skipWithout } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { Rig } from '../../gateway/rig.ts';
 import '../../../examples/typescript/cart.test.ts';
 
 const folder = join(PACKAGE_FOLDER, 'examples/typescript');
 
 describe('the gateway of examples/typescript', { skip: skipWithout('csharp', 'go-s') }, () => {
-  let consul: ConsulServer;
-  let nats: NatsServer;
+  let rig: Rig;
   let gateway: GatewayProcess;
   let csharp: Peer;
   let go: Peer;
 
   before(async () => {
-    [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-    const provider = { consul: { url: consul.url } };
+    rig = await Rig.start({ jetStream: true });
+    const provider = { consul: { url: rig.consul.url } };
     const { memberships, ...config } = parse(readFileSync(join(folder, 'gateway.yaml'), 'utf8'));
-    const start = (kind: 'csharp' | 'go-s', cluster: string, ...flags: string[]) =>
-      Peer.start({ kind, cluster, consulUrl: consul.url, kinds: [], flags });
-    process.env['NATS_URL'] = nats.url;
+    process.env['NATS_URL'] = rig.server.url;
     [csharp, go, gateway] = await Promise.all([
-      start('csharp', 'shop-dotnet'),
-      start('go-s', 'shop-go', '--ttl', '15s'),
-      GatewayProcess.start({
+      rig.peer('csharp', 'shop-dotnet', { kinds: [], flags: [] }),
+      rig.peer('go-s', 'shop-go', { kinds: [] }),
+      rig.gatewayProcess({
+        schemas: [],
         ...config,
         memberships: memberships.map((membership: object) => ({ ...membership, listen: '127.0.0.1:0', provider })),
-        http: { listen: '127.0.0.1:0' },
+        http: {},
         host: { ...config.host, module: moduleInCheckout('examples/typescript/host.ts') },
       }),
     ]);
-    await Promise.all([csharp.ready, go.ready]);
     // The peers notice the gateway a moment after it has joined.
     for (const peer of [csharp, go]) await eventually(() => call(peer, Cart.method.checkout, create(EmptySchema)), { timeoutMs: 60_000 });
   });
-  after(async () => {
-    await gateway.stop();
-    await Promise.all([csharp.stop(), go.stop()]);
-    await Promise.all([consul.stop(), nats.stop()]);
-  });
+  after(() => rig.close());
 
   /** Sends the same request as the generated client of the peer's language. The peers know only the reply types `Empty` and errors. */
   function call(peer: Peer, { name, input }: DescMethod, request: Message) {
@@ -67,7 +61,7 @@ describe('the gateway of examples/typescript', { skip: skipWithout('csharp', 'go
       assert.equal(type, 'google.protobuf.Empty');
     }
 
-    const connection = await connect({ servers: nats.url });
+    const connection = await connect({ servers: rig.server.url });
     const reply = await connection.request('grain.Cart.roger.Get', '{}', { timeout: 10_000 });
     await connection.close();
     assert.deepEqual(reply.json(), { products: { book: 1, pen: 1 } });

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
-import { connect, headers, type NatsConnection } from 'nats';
 import { formatSubject } from '../../src/gateway/nats/index.ts';
-import { availablePeers, ConsulServer, eventually, GatewayProcess, NatsServer, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { availablePeers, eventually, type GatewayProcess, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { natsHeaders, Rig } from '../gateway/rig.ts';
 import { KotlinNode, type Producer } from './kotlin/kotlin-node.ts';
 
 /** Kinds of Kotlin nodes. The method and the type of its argument must match proto/hello.proto of interop/kotlin. */
@@ -104,25 +104,14 @@ export class KotlinSystem {
   readonly callers: Readonly<Record<string, Caller>>;
   /** The C# and the Go member, by name. */
   readonly members: ReadonlyMap<string, Peer>;
-  readonly #consul: ConsulServer;
-  readonly #natsServer: NatsServer;
-  readonly #nats: NatsConnection;
+  readonly #rig: Rig;
   readonly #start: StartKotlin;
   readonly #nodes = new Map<string, KotlinProcess>();
   #gateway: GatewayProcess;
   #connection = '';
 
-  private constructor(
-    consul: ConsulServer,
-    natsServer: NatsServer,
-    nats: NatsConnection,
-    members: ReadonlyMap<string, Peer>,
-    gateway: GatewayProcess,
-    start: StartKotlin,
-  ) {
-    this.#consul = consul;
-    this.#natsServer = natsServer;
-    this.#nats = nats;
+  private constructor(rig: Rig, members: ReadonlyMap<string, Peer>, gateway: GatewayProcess, start: StartKotlin) {
+    this.#rig = rig;
     this.members = members;
     this.#gateway = gateway;
     this.#start = start;
@@ -135,22 +124,13 @@ export class KotlinSystem {
   }
 
   static async start(start: StartKotlin): Promise<KotlinSystem> {
-    const [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
+    const rig = await Rig.start();
     const available = clusters.filter(({ skip }) => !skip);
-    const startMember = async ({ name, kind }: (typeof clusters)[number]) => {
-      // With the default of 3 s, Go members can be evicted when a gateway is frozen (go-s.md §4.2).
-      const flags = kind === 'csharp' ? ['--lookup', 'activator'] : ['--ttl', '15s'];
-      const peer = await Peer.start({ kind, cluster: name, consulUrl: consul.url, kinds: ['Hello', 'Counter'], flags });
-      await peer.ready;
-      return [name, peer] as const;
-    };
-    const config = configOf(
-      consul,
-      nats,
-      available.map(({ name }) => name),
-    );
-    const [gateway, ...members] = await Promise.all([GatewayProcess.start(config), ...available.map(startMember)]);
-    const system = new KotlinSystem(consul, nats, await connect({ servers: nats.url }), new Map(members), gateway, start);
+    const startMember = async ({ name, kind }: (typeof clusters)[number]) =>
+      [name, await rig.peer(kind, name, { kinds: ['Hello', 'Counter'] })] as const;
+    const names = available.map(({ name }) => name);
+    const [gateway, ...members] = await Promise.all([rig.gatewayProcess(configOf(rig, names)), ...available.map(startMember)]);
+    const system = new KotlinSystem(rig, new Map(members), gateway, start);
     await system.startNode('first');
     return system;
   }
@@ -171,7 +151,7 @@ export class KotlinSystem {
       Tags: Object.keys(KINDS),
       Check: { TCP: node.address, Interval: '1s', Status: 'passing' },
     };
-    const response = await fetch(`${this.#consul.url}/v1/agent/service/register`, { method: 'PUT', body: JSON.stringify(service) });
+    const response = await fetch(`${this.#rig.consul.url}/v1/agent/service/register`, { method: 'PUT', body: JSON.stringify(service) });
     if (!response.ok) throw new Error(await response.text());
     return node;
   }
@@ -185,13 +165,13 @@ export class KotlinSystem {
   async restartGateway(): Promise<void> {
     const { memberships } = this.#gateway.addresses;
     await this.#gateway.stop();
-    this.#gateway = await GatewayProcess.start(configOf(this.#consul, this.#natsServer, [...this.members.keys()], memberships));
+    this.#gateway = await this.#rig.gatewayProcess(configOf(this.#rig, [...this.members.keys()], memberships));
     this.#connection = '#2';
   }
 
   /** Publishes a call to a Kotlin actor over NATS, without a reply. */
   publish(kind: Kind, identity: string, json: Json): void {
-    this.#nats.publish(...natsCall(kind, identity, json));
+    this.#rig.nats.publish(...natsCall(kind, identity, json));
   }
 
   /** Returns the address of the node that runs an actor. */
@@ -207,18 +187,12 @@ export class KotlinSystem {
   }
 
   async close(): Promise<void> {
-    await this.#nats.close();
-    await this.#gateway.stop();
-    await Promise.all([
-      ...[...this.#nodes.values()].map((node) => node.kill()),
-      ...[...this.members.values()].map((member) => member.stop()),
-    ]);
-    await Promise.all([this.#consul.stop(), this.#natsServer.stop()]);
+    await Promise.all([this.#rig.close(), ...[...this.#nodes.values()].map((node) => node.kill())]);
   }
 
   async #callOverNats(kind: Kind, identity: string, json: Json, timeoutMs = 5000): Promise<Json> {
     const [subject, body, options] = natsCall(kind, identity, json);
-    const reply = await this.#nats.request(subject, body, { ...options, timeout: timeoutMs });
+    const reply = await this.#rig.nats.request(subject, body, { ...options, timeout: timeoutMs });
     const error = reply.headers?.get('Nats-Service-Error');
     if (error) throw new Error(error);
     return reply.json<Json>();
@@ -242,9 +216,11 @@ export class KotlinSystem {
 const MEMBERSHIP = { 'Grain-Membership': 'kotlin' };
 
 function natsCall(kind: Kind, identity: string, json: Json) {
-  const head = headers();
-  head.set('Grain-Membership', 'kotlin');
-  return [formatSubject('grain', { kind, identity, method: KINDS[kind].method }), JSON.stringify(json), { headers: head }] as const;
+  return [
+    formatSubject('grain', { kind, identity, method: KINDS[kind].method }),
+    JSON.stringify(json),
+    { headers: natsHeaders(MEMBERSHIP) },
+  ] as const;
 }
 
 async function callFrom(peer: Peer, kind: Kind, identity: string, json: Json, timeoutMs = 5000): Promise<Json> {
@@ -254,17 +230,15 @@ async function callFrom(peer: Peer, kind: Kind, identity: string, json: Json, ti
   return reply.json;
 }
 
-function configOf(consul: ConsulServer, nats: NatsServer, names: readonly string[], listen: Readonly<Record<string, string>> = {}) {
-  const common = (name: string) => ({
-    ...{ name, cluster: name, listen: listen[name] ?? '127.0.0.1:0', provider: { consul: { url: consul.url } } },
-  });
+function configOf(rig: Rig, names: readonly string[], listen: Readonly<Record<string, string>> = {}) {
+  const common = (name: string) => rig.membership(name, { listen: listen[name] ?? '127.0.0.1:0' });
   return {
     memberships: [
       { ...common('kotlin'), dialect: 'classic', lookup: 'spawn' },
       ...names.map((name) => ({ ...common(name), dialect: name })),
     ],
-    nats: { url: nats.url },
-    http: { listen: '127.0.0.1:0' },
+    nats: {},
+    http: {},
     schemas: [fileURLToPath(new URL('../../interop/kotlin/src/main/proto', import.meta.url))],
     federation: names.flatMap((name) => [
       ...Object.keys(KINDS).map((kind) => ({ kind, from: 'kotlin', to: [name], as: `kotlin.${kind}` })),

@@ -1,7 +1,7 @@
-import { fileURLToPath } from 'node:url';
 import type { DialectName } from '../../src/index.ts';
-import { availablePeers, ConsulServer, eventually, GatewayProcess, NatsServer, Peer } from '../../src/kit/testkit/index.ts';
+import { availablePeers, eventually, type GatewayProcess, type Peer } from '../../src/kit/testkit/index.ts';
 import { chooseSome } from '../chosen.ts';
+import { Rig } from '../gateway/rig.ts';
 
 /** Hosted by every cluster. The other clusters have them under the names `<cluster>.<kind>`. */
 const KINDS = ['Hello', 'Counter', 'Failing', 'Slow'] as const;
@@ -95,41 +95,33 @@ export interface ClusterPair {
 export class HybridSystem {
   readonly clusters: readonly PeerCluster[];
   readonly pairs: readonly ClusterPair[];
-  readonly #consul: ConsulServer;
-  readonly #nats: NatsServer;
-  readonly #gateways: GatewayProcess[] = [];
+  readonly #rig: Rig;
 
-  private constructor(consul: ConsulServer, nats: NatsServer, clusters: readonly PeerCluster[]) {
-    this.#consul = consul;
-    this.#nats = nats;
+  private constructor(rig: Rig, clusters: readonly PeerCluster[]) {
+    this.#rig = rig;
     this.clusters = clusters;
     this.pairs = clusters.flatMap((caller) => clusters.filter((other) => other !== caller).map((home) => ({ caller, home })));
   }
 
   static async start(): Promise<HybridSystem> {
-    const [consul, nats] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
+    const rig = await Rig.start();
     const clusters = available.map(async ({ name, kind, flags }) => {
-      const start = () => Peer.start({ kind, cluster: name, consulUrl: consul.url, kinds: KINDS, flags });
-      const peers = await Promise.all([start(), start()]);
-      await Promise.all(peers.map((peer) => peer.ready));
-      return new PeerCluster(name, peers);
+      const start = () => rig.peer(kind, name, { kinds: KINDS, flags });
+      return new PeerCluster(name, await Promise.all([start(), start()]));
     });
-    return new HybridSystem(consul, nats, await Promise.all(clusters));
+    return new HybridSystem(rig, await Promise.all(clusters));
   }
 
   /** Starts a gateway and waits until all peers list it. */
   async startGateway(): Promise<GatewayProcess> {
-    const gateway = await GatewayProcess.start(this.#config());
-    this.#gateways.push(gateway);
+    const gateway = await this.#rig.gatewayProcess(this.#config());
     await eventually(async () => (await this.countPeersThatList(gateway)) === this.clusters.length * 2, PATIENCE);
     return gateway;
   }
 
   /** Starts a gateway that cannot offer all its kinds. */
-  async startIncompleteGateway(): Promise<GatewayProcess> {
-    const gateway = await GatewayProcess.start(this.#config(), false);
-    this.#gateways.push(gateway);
-    return gateway;
+  startIncompleteGateway(): Promise<GatewayProcess> {
+    return this.#rig.gatewayProcess(this.#config(), false);
   }
 
   async countPeersThatList({ addresses }: GatewayProcess): Promise<number> {
@@ -140,17 +132,13 @@ export class HybridSystem {
   }
 
   /** Starts a member in the empty cluster. It hosts Hello, which the gateways offer there. */
-  async joinEmptyCluster(): Promise<Peer> {
+  joinEmptyCluster(): Promise<Peer> {
     const { kind, flags } = available.at(-1)!;
-    const peer = await Peer.start({ kind, cluster: EMPTY_CLUSTER, consulUrl: this.#consul.url, kinds: ['Hello'], flags });
-    await peer.ready;
-    return peer;
+    return this.#rig.peer(kind, EMPTY_CLUSTER, { kinds: ['Hello'], flags });
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#gateways.map((gateway) => gateway.stop()));
-    await Promise.all(this.clusters.flatMap(({ peers }) => peers.map((peer) => peer.stop())));
-    await Promise.all([this.#consul.stop(), this.#nats.stop()]);
+  close(): Promise<void> {
+    return this.#rig.close();
   }
 
   #config() {
@@ -158,12 +146,11 @@ export class HybridSystem {
     const names = this.clusters.map(({ name }) => name);
     const contentType = 'application/protobuf';
     return {
-      memberships: [...this.clusters, { name: EMPTY_CLUSTER, dialect: last.dialect }].map(({ name, dialect }) => ({
-        ...{ name, dialect, cluster: name, listen: '127.0.0.1:0', provider: { consul: { url: this.#consul.url } } },
-      })),
-      nats: { url: this.#nats.url },
-      http: { listen: '127.0.0.1:0' },
-      schemas: [fileURLToPath(new URL('../../proto/demo', import.meta.url))],
+      memberships: [...this.clusters, { name: EMPTY_CLUSTER, dialect: last.dialect }].map(({ name, dialect }) =>
+        this.#rig.membership(name, { dialect }),
+      ),
+      nats: {},
+      http: {},
       federation: [
         ...names.flatMap((from) => KINDS.map((kind) => ({ kind, from, to: names.filter((name) => name !== from), as: `${from}.${kind}` }))),
         { kind: 'Hello', from: first.name, to: [EMPTY_CLUSTER], as: 'Hello' },
