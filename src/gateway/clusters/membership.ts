@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../common/backoff.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -430,7 +431,7 @@ export class Membership {
         this.#endCluster(message);
         this.#onFailure(message);
         const isUnreachable = error instanceof ProtogateError && error.code === 'UNREACHABLE';
-        delay = Math.min(MIN_DELAY_MS * 2 ** failures++, isUnreachable ? MAX_UNREACHABLE_DELAY_MS : MAX_DELAY_MS);
+        delay = backoffMs(failures++, { firstMs: MIN_DELAY_MS, maxMs: isUnreachable ? MAX_UNREACHABLE_DELAY_MS : MAX_DELAY_MS });
       }
       // `drain` stops the activations of all memberships before one of them leaves.
       if (signal.aborted) return;

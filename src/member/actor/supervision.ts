@@ -1,3 +1,4 @@
+import { backoffMs } from '../../common/backoff.ts';
 import { toError } from '../../common/errors.ts';
 import type { ActorSystem } from './actor-system.ts';
 import { Stop } from './messages.ts';
@@ -135,7 +136,7 @@ export function exponentialBackoff(options: BackoffOptions = {}): SupervisionStr
   return {
     handleFailure(supervisor, failure) {
       const failures = failure.restarts.fail(windowMs);
-      const delayMs = Math.min(maxMs, Math.round(initialMs * 2 ** (failures - 1) * (1 + random() / 5)));
+      const delayMs = Math.min(maxMs, Math.round(backoffMs(failures - 1, { firstMs: initialMs, maxMs }) * (1 + random() / 5)));
       supervisor.report(failure, 'restart');
       supervisor.restartChildren([failure.who], delayMs);
     },

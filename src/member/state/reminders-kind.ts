@@ -1,3 +1,4 @@
+import { backoffMs } from '../../common/backoff.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { MAX_DURATION_MS } from '../../common/units.ts';
 import type { Context } from '../actor/index.ts';
@@ -195,7 +196,7 @@ class ReminderGroup implements GrainMethods<typeof Reminders>, GrainHooks {
   #repeatLater(reminder: StoredReminder, failures: number, err: Error, ctx: Context): void {
     const { kind, identity, name, dueAt } = reminder;
     const isUnreceived = err instanceof ProtogateError && err.code === 'NO_SUCH_KIND';
-    const pauseMs = Math.min(MIN_PAUSE_MS * 2 ** failures, MAX_PAUSE_MS);
+    const pauseMs = backoffMs(failures, { firstMs: MIN_PAUSE_MS, maxMs: MAX_PAUSE_MS });
     const fields = { kind, identity, name, pauseMs, err };
     // Many attempts, because the members that host the kind can start later than this one.
     if (isUnreceived && pauseMs === MAX_PAUSE_MS && this.#now - dueAt > MAX_UNRECEIVED_MS) {

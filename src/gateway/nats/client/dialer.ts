@@ -1,6 +1,7 @@
 import { type ConnectionOptions, connect, type NatsConnection as NatsSocket } from 'nats';
 // An internal module of the library. Its version is pinned.
 import type { NatsConnectionImpl } from 'nats/lib/nats-base-client/nats.js';
+import { backoffMs } from '../../../common/backoff.ts';
 import { toError } from '../../../common/errors.ts';
 import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -65,7 +66,7 @@ export class Dialer {
   /** Returns the pause after a number of consecutive failures. */
   backoffMs(failures: number): number {
     const { maxBackoffMs = 5000, random = Math.random } = this.#options;
-    return Math.min(MIN_BACKOFF_MS * 2 ** Math.min(failures, 16), maxBackoffMs) * (0.5 + random() / 2);
+    return backoffMs(failures, { firstMs: MIN_BACKOFF_MS, maxMs: maxBackoffMs, random });
   }
 
   async #dialOptions(server: string): Promise<ConnectionOptions> {

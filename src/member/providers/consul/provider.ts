@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../common/backoff.ts';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { onceAborted, orAborted, pause } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, ProviderStart } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/dialect.ts';
-import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
 import { reachable } from '../reachable.ts';
 import { ConsulAgent, ConsulFailure } from './agent.ts';
@@ -170,7 +170,7 @@ export class ConsulProvider implements ClusterProvider {
         return;
       } catch (error) {
         this.#logger.debug({ err: error }, 'cannot check our registration');
-        await pause(backoffMs(failures, this.#settings.random), this.#ended.signal);
+        await pause(backoffMs(failures, { random: this.#settings.random }), this.#ended.signal);
       }
     }
   }
@@ -242,7 +242,7 @@ export class ConsulProvider implements ClusterProvider {
       const isConsul = reason instanceof ConsulFailure;
       (isConsul ? this.#registeringOutage : this.#examiningOutage).failed(reason);
       start.onRetry?.(reason.message);
-      const pauseMs = backoffMs(failures, this.#settings.random);
+      const pauseMs = backoffMs(failures, { random: this.#settings.random });
       await pause(isConsul ? pauseMs : Math.min(pauseMs, MAX_EXAMINE_PAUSE_MS), signal);
     }
     if (!signal.aborted) return;
@@ -442,7 +442,7 @@ export class ConsulProvider implements ClusterProvider {
           this.#logger.warn({ err: failure, serviceId: id }, 'could not deregister; the registration expires with its TTL');
           return;
         }
-        await pause(backoffMs(attempt, this.#settings.random), this.#closed.signal);
+        await pause(backoffMs(attempt, { random: this.#settings.random }), this.#closed.signal);
       }
     }
   }

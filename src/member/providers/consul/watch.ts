@@ -1,6 +1,6 @@
+import { backoffMs } from '../../../common/backoff.ts';
 import { toError } from '../../../common/errors.ts';
 import { pause } from '../../../common/waiting.ts';
-import { backoffMs } from '../backoff.ts';
 import type { ConsulAgent } from './agent.ts';
 import type { HealthEntry } from './entries.ts';
 
@@ -54,7 +54,7 @@ export async function watchService(
       // The next response may come from a restarted agent with a new index.
       index = 0n;
       handlers.onUnreliable(toError(error));
-      next = performance.now() + backoffMs(failures++, random);
+      next = performance.now() + backoffMs(failures++, { random });
     }
     await pause(Math.max(0, next - performance.now()), signal);
   }

@@ -1,7 +1,7 @@
+import { backoffMs } from '../../../common/backoff.ts';
 import { toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { type Deferred, deferred, pause } from '../../../common/waiting.ts';
-import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
 import type { Pod } from './pod.ts';
 import type { PodApi } from './pod-api.ts';
@@ -78,7 +78,7 @@ export class PodWatch {
       const isShort = performance.now() - startedMs < MIN_WATCH_MS;
       // A slow failure has already taken its time. A longer pause would delay the list after an outage.
       if (!isShort) failures = 0;
-      if (isShort || hasFailed) await pause(backoffMs(failures++, Math.random), signal);
+      if (isShort || hasFailed) await pause(backoffMs(failures++, { random: Math.random }), signal);
     }
   }
 

@@ -1,10 +1,10 @@
+import { backoffMs } from '../../../common/backoff.ts';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { deferred, orAborted, pause, within, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
-import { backoffMs } from '../backoff.ts';
 import { Outage } from '../outage.ts';
 import { checkKinds, clusterNameProblem } from './labels.ts';
 import { checkDialect, describeEmptyCluster, type Listing, listingOf } from './listing.ts';
@@ -128,7 +128,7 @@ export class KubernetesProvider implements ClusterProvider {
         const isConflict = reason instanceof KubernetesFailure && reason.statusCode === 409;
         if (!isConflict) outage.failed(reason);
         onRetry?.(reason.message);
-        await pause(backoffMs(failures, Math.random), signal);
+        await pause(backoffMs(failures, { random: Math.random }), signal);
       }
     }
     throw abortedStart(reason);
@@ -230,7 +230,7 @@ export class KubernetesProvider implements ClusterProvider {
         const err = await ownPod.deregister(signal).catch(toError);
         // 404: the pod was deleted.
         if (err === undefined || (err instanceof KubernetesFailure && err.statusCode === 404)) return;
-        await pause(backoffMs(failures, Math.random), signal);
+        await pause(backoffMs(failures, { random: Math.random }), signal);
         if (!signal.aborted && (err as ProtogateError).retryable) continue;
         const text = 'could not remove the labels; the members remove this one when its container ends';
         return this.#logger.warn({ err, pod: ownPod.name }, text);
