@@ -1,4 +1,3 @@
-import * as protobuf from 'protobufjs/minimal.js';
 import { EncodedMessage, PID } from '../actor/index.ts';
 import type { MessageClass, MessageCodec } from '../remote/index.ts';
 import {
@@ -6,6 +5,7 @@ import {
   guarded,
   malformed,
   openField,
+  pidSize,
   type Reader,
   readerOf,
   readName,
@@ -14,7 +14,9 @@ import {
   skipField,
   stringSize,
   varintSize,
+  type WirePid,
   Writer,
+  writePid,
 } from '../wire/index.ts';
 import {
   Acknowledge,
@@ -90,13 +92,12 @@ export function pubSubCodecs(packageName: string): ReadonlyMap<MessageClass, Mes
 
 // --- fields ---
 
-/** Writes the text as bytes, because the method `string` of protobufjs writes a lone surrogate as invalid UTF-8. */
-function writeText(writer: protobuf.Writer, tag: number, text: string): void {
-  if (text !== '') writer.uint32(tag).bytes(Buffer.from(text));
+function numberSize(value: number): number {
+  return value === 0 ? 0 : 1 + varintSize(value >>> 0);
 }
 
-function writeNumber(writer: protobuf.Writer, tag: number, value: number): void {
-  if (value !== 0) writer.uint32(tag).uint32(value);
+function writeNumber(writer: Writer, tag: number, value: number): void {
+  if (value !== 0) writer.tag(tag).varint(value >>> 0);
 }
 
 /** Calls `read` with the tag of each field up to `end`, and skips the fields that it does not read. */
@@ -124,21 +125,23 @@ function push<T>(list: T[], entry: T): void {
 
 // --- subscribers ---
 
+/** A cluster identity has the same bytes as a PID without a request id. */
+function fieldsOf(subscriber: Subscriber): WirePid {
+  return 'pid' in subscriber ? subscriber.pid : { address: subscriber.identity, id: subscriber.kind, requestId: 0 };
+}
+
+function subscriberSize(subscriber: Subscriber): number {
+  const { address, id, requestId } = fieldsOf(subscriber);
+  return 1 + sizedBytes(1 + sizedBytes(pidSize(address, id, requestId)));
+}
+
 /** Field 1 of all messages that contain subscribers. */
-function writeSubscriber(writer: protobuf.Writer, subscriber: Subscriber): void {
-  writer.uint32(0x0a).fork();
-  if ('pid' in subscriber) {
-    const { address, id, requestId } = subscriber.pid;
-    writer.uint32(0x0a).fork();
-    writeText(writer, 0x0a, address);
-    writeText(writer, 0x12, id);
-    writeNumber(writer, 0x18, requestId);
-  } else {
-    writer.uint32(0x12).fork();
-    writeText(writer, 0x0a, subscriber.identity);
-    writeText(writer, 0x12, subscriber.kind);
-  }
-  writer.ldelim().ldelim();
+function writeSubscriber(writer: Writer, subscriber: Subscriber): void {
+  const { address, id, requestId } = fieldsOf(subscriber);
+  const size = pidSize(address, id, requestId);
+  writer.tag(0x0a).varint(1 + sizedBytes(size));
+  writer.tag('pid' in subscriber ? 0x0a : 0x12).varint(size);
+  writePid(writer, address, id, requestId);
 }
 
 /** Refuses a subscriber without a PID or a kind. Such a subscriber makes every later publish fail in C#, and restarts the topic in Go. */
@@ -175,9 +178,9 @@ function readSubscribers(reader: Reader, end: number): Subscriber[] {
 }
 
 function encodeSubscription({ subscriber }: { readonly subscriber: Subscriber }): Uint8Array {
-  const writer = protobuf.Writer.create();
+  const writer = new Writer(subscriberSize(subscriber));
   writeSubscriber(writer, subscriber);
-  return writer.finish();
+  return writer.buffer;
 }
 
 function readSubscription(reader: Reader, end: number): Subscriber {
@@ -193,7 +196,6 @@ function encodeBatch(batch: PubSubBatch): Uint8Array {
   return batch.encoded;
 }
 
-/** Writes into a buffer of the exact size. This is 3 times as fast as `protobuf.Writer`. */
 function writeBatch(messages: readonly EncodedMessage[]): Uint8Array {
   const typeIds = new Map<string, number>();
   let size = 0;
@@ -209,19 +211,15 @@ function writeBatch(messages: readonly EncodedMessage[]): Uint8Array {
   for (const { typeName, data, serializerId } of messages) {
     const typeId = typeIds.get(typeName) as number;
     writer.tag(0x12).varint(envelopeSize(typeId, data, serializerId));
-    if (typeId !== 0) writer.tag(0x08).varint(typeId);
+    writeNumber(writer, 0x08, typeId);
     if (data.length > 0) writer.tag(0x12).bytes(data);
-    if (serializerId !== 0) writer.tag(0x18).varint(serializerId);
+    writeNumber(writer, 0x18, serializerId);
   }
   return writer.buffer;
 }
 
 function envelopeSize(typeId: number, data: Uint8Array, serializerId: number): number {
-  return (
-    (typeId === 0 ? 0 : 1 + varintSize(typeId)) +
-    (data.length === 0 ? 0 : 1 + sizedBytes(data.length)) +
-    (serializerId === 0 ? 0 : 1 + varintSize(serializerId))
-  );
+  return numberSize(typeId) + (data.length === 0 ? 0 : 1 + sizedBytes(data.length)) + numberSize(serializerId);
 }
 
 interface Envelope {
@@ -259,12 +257,14 @@ function readEnvelope(reader: Reader, end: number): Envelope {
 
 /** Always writes the subscribers and the batch, even if they are empty, because Go does not check for nil. */
 function encodeDelivery({ subscribers, batch, topic }: DeliverBatchRequest): Uint8Array {
-  const writer = protobuf.Writer.create();
-  writer.uint32(0x0a).fork();
+  const listSize = subscribers.reduce((sum, subscriber) => sum + subscriberSize(subscriber), 0);
+  const batchBytes = encodeBatch(batch);
+  const writer = new Writer(1 + sizedBytes(listSize) + 1 + sizedBytes(batchBytes.length) + (topic === '' ? 0 : 1 + stringSize(topic)));
+  writer.tag(0x0a).varint(listSize);
   for (const subscriber of subscribers) writeSubscriber(writer, subscriber);
-  writer.ldelim().uint32(0x12).bytes(encodeBatch(batch));
-  writeText(writer, 0x1a, topic);
-  return writer.finish();
+  writer.tag(0x12).bytes(batchBytes);
+  if (topic !== '') writer.tag(0x1a).string(topic);
+  return writer.buffer;
 }
 
 function readDelivery(reader: Reader, end: number): DeliverBatchRequest {
@@ -284,14 +284,14 @@ function readDelivery(reader: Reader, end: number): DeliverBatchRequest {
 // --- reports ---
 
 function encodeReports({ invalidDeliveries }: NotifyAboutFailingSubscribersRequest): Uint8Array {
-  const writer = protobuf.Writer.create();
-  for (const { subscriber, status } of invalidDeliveries) {
-    writer.uint32(0x0a).fork();
-    writeSubscriber(writer, subscriber);
-    writeNumber(writer, 0x10, status);
-    writer.ldelim();
+  const sizeOf = ({ subscriber, status }: SubscriberDeliveryReport) => subscriberSize(subscriber) + numberSize(status);
+  const writer = new Writer(invalidDeliveries.reduce((sum, report) => sum + 1 + sizedBytes(sizeOf(report)), 0));
+  for (const report of invalidDeliveries) {
+    writer.tag(0x0a).varint(sizeOf(report));
+    writeSubscriber(writer, report.subscriber);
+    writeNumber(writer, 0x10, report.status);
   }
-  return writer.finish();
+  return writer.buffer;
 }
 
 function readReports(reader: Reader, end: number): NotifyAboutFailingSubscribersRequest {
@@ -317,9 +317,9 @@ function readReport(reader: Reader, end: number): SubscriberDeliveryReport {
 
 function encodePublishResponse({ status }: PublishResponse): Uint8Array {
   if (status === 0) return EMPTY;
-  const writer = protobuf.Writer.create();
+  const writer = new Writer(numberSize(status));
   writeNumber(writer, 0x08, status);
-  return writer.finish();
+  return writer.buffer;
 }
 
 function readPublishResponse(reader: Reader, end: number): PublishResponse {
@@ -334,10 +334,12 @@ function readPublishResponse(reader: Reader, end: number): PublishResponse {
 function encodeInitialize({ idleTimeoutMs }: Initialize): Uint8Array {
   if (idleTimeoutMs === undefined) return EMPTY;
   const seconds = Math.floor(idleTimeoutMs / 1000);
-  const writer = protobuf.Writer.create().uint32(0x0a).fork();
+  const nanos = Math.round((idleTimeoutMs - seconds * 1000) * 1e6);
+  const size = numberSize(seconds) + numberSize(nanos);
+  const writer = new Writer(1 + sizedBytes(size)).tag(0x0a).varint(size);
   writeNumber(writer, 0x08, seconds);
-  writeNumber(writer, 0x10, Math.round((idleTimeoutMs - seconds * 1000) * 1e6));
-  return writer.ldelim().finish();
+  writeNumber(writer, 0x10, nanos);
+  return writer.buffer;
 }
 
 function readInitialize(reader: Reader, end: number): Initialize {
