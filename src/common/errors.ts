@@ -52,9 +52,18 @@ export class ProtogateError extends Error {
   readonly retryable: boolean;
   // Private, so that `inspect` and loggers do not print it.
   readonly #textForCaller: string | undefined;
+  readonly #summary: string;
+  readonly #remedy: string | undefined;
   #addition = '';
 
-  constructor(code: ErrorCode, message: string, options: { cause?: unknown; retryable?: boolean; textForCaller?: string } = {}) {
+  /** @param summary what is wrong. With the option `remedy`, the message is `SUMMARY: REMEDY` */
+  constructor(
+    code: ErrorCode,
+    summary: string,
+    options: { cause?: unknown; retryable?: boolean; textForCaller?: string; remedy?: string | undefined } = {},
+  ) {
+    const { remedy } = options;
+    const message = remedy === undefined ? summary : `${summary}: ${remedy}`;
     const { stackTraceLimit } = Error;
     // Thousands of calls per second can be refused, and a stack trace would take most of the time.
     if (code === 'SHED') Error.stackTraceLimit = 0;
@@ -63,14 +72,26 @@ export class ProtogateError extends Error {
     this.name = 'ProtogateError';
     this.code = code;
     this.#textForCaller = options.textForCaller;
+    this.#summary = summary;
+    this.#remedy = remedy;
     this.retryable = options.retryable ?? isRetryable(code);
+  }
+
+  /** The message without `remedy`. */
+  get summary(): string {
+    return this.#summary + this.#addition;
+  }
+
+  /** What to do, as a text for people. `message` contains it too. Undefined if the error has no separate advice. */
+  get remedy(): string | undefined {
+    return this.#remedy;
   }
 
   get textForCaller(): string {
     return this.#textForCaller === undefined ? this.message : this.#textForCaller + this.#addition;
   }
 
-  /** Adds an explanation to both texts. */
+  /** Adds an explanation to `message`, `summary` and `textForCaller`. */
   append(text: string): void {
     this.message += text;
     this.#addition += text;

@@ -23,3 +23,13 @@ export function levenshtein(from: string, to: string): number {
   }
   return row[to.length]!;
 }
+
+/**
+ * The end of a message about an unknown name: `; did you mean Order?`.
+ * @param similar see `nearest`
+ * @param otherwise what to say without a similar name, for example a list of the known names
+ */
+export function didYouMean(similar: string | undefined, otherwise?: string): string {
+  if (similar !== undefined) return `; did you mean ${similar}?`;
+  return otherwise === undefined ? '' : `; ${otherwise}`;
+}

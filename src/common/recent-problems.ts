@@ -14,6 +14,8 @@ const PRIVATE_ERRORS = ['BAD_REQUEST', 'GRAIN_FAILED'];
 export interface RecentProblem {
   readonly level: 'warn' | 'error';
   readonly text: string;
+  /** The field `code` of the line, or the code of its error. */
+  readonly code: string | undefined;
   /** Number of log lines, with those that were left out. */
   readonly count: number;
   /** In ms since 1970. */
@@ -70,11 +72,11 @@ export class RecentProblems {
     const suppressed = Number(fields['suppressed'] ?? 0);
     problems.delete(cause);
     if (problems.size === MAX_MESSAGES) problems.delete(problems.keys().next().value!);
-    problems.set(cause, { level, text: describe(fields, message), count: count + 1 + suppressed, firstAt, lastAt });
+    problems.set(cause, { level, ...describe(fields, message), count: count + 1 + suppressed, firstAt, lastAt });
   }
 }
 
-function describe({ err, code, ...fields }: LogFields, message: string): string {
+function describe({ err, code, ...fields }: LogFields, message: string): Pick<RecentProblem, 'text' | 'code'> {
   const error = err === undefined ? undefined : (toError(err) as Error & { readonly code?: unknown });
   const reason = code ?? error?.code;
   const isPrivate = PRIVATE_ERRORS.includes(String(reason));
@@ -84,5 +86,8 @@ function describe({ err, code, ...fields }: LogFields, message: string): string 
   const cause = isPrivate ? reason : isKnown ? error.message : error?.name;
   const details = [...places, ...(cause && !message.includes(String(cause)) ? [cause] : [])];
   const text = isPrivate ? message.split(/[:(]/)[0]!.trim() : message;
-  return excerpt(details.length > 0 ? `${text} (${details.join(', ')})` : text, MAX_TEXT);
+  return {
+    text: excerpt(details.length > 0 ? `${text} (${details.join(', ')})` : text, MAX_TEXT),
+    code: typeof reason === 'string' ? excerpt(reason) : undefined,
+  };
 }

@@ -175,7 +175,8 @@ class Gateway implements RunningGateway {
     await within(Promise.all(this.#memberships.map((membership) => membership.start())), MAX_START_MS, signal);
     this.#federation.start();
     const joined = this.#memberships.filter(({ cluster }) => cluster.joined);
-    for (const text of new Set(joined.flatMap((membership) => this.#unhostedKinds.in(membership)))) this.#logger.warn({}, text);
+    const unhosted = joined.flatMap((membership) => this.#unhostedKinds.in(membership));
+    for (const text of new Set(unhosted.map(({ message }) => message))) this.#logger.warn({}, text);
     // Last, because other gateways of the queue group can handle the requests until then.
     if (this.#nats !== undefined) await within(this.#nats.start(), MAX_START_MS, signal);
     this.#started = true;

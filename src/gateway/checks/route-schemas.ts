@@ -1,24 +1,22 @@
+import type { ConfigProblem } from '../config/problem.ts';
 import type { RouteConfig } from '../config/schema.ts';
 import { Template } from '../routes/template.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import { findBodyProblem } from './route-bodies.ts';
-import type { RouteProblem } from './routes.ts';
 
 /**
  * Finds kinds, methods, types and fields that a route uses but the schemas do not define. Ignores names that depend on the message.
  *
+ * The keys are relative to the route.
+ *
  * @param ignoreCase accept names in `body` that differ in upper and lower case
  */
-export function findSchemaProblems(routes: readonly RouteConfig[], schemas: Schemas, ignoreCase = false): RouteProblem[] {
-  return routes.flatMap((route, index) => [...problemsOf(route, schemas, ignoreCase)].map((problem) => ({ index, ...problem })));
-}
-
-function* problemsOf(
+export function* findSchemaProblems(
   { kind, method, type, body }: RouteConfig,
   schemas: Schemas,
   ignoreCase: boolean,
-): Iterable<Omit<RouteProblem, 'index'>> {
+): Iterable<ConfigProblem> {
   if (type !== undefined) {
     if (schemas.message(type) !== undefined) yield* bodyProblems(body, type, schemas, ignoreCase);
     else if (schemas.hosted !== undefined) yield { key: 'type', message: `no schema defines the message type ${type}` };
@@ -28,7 +26,7 @@ function* problemsOf(
   if (name === undefined || rpc === undefined || rpc === '-') return;
   const service = schemas.findService(name);
   const problem = findKindProblem(name, schemas, 'add its .proto file to schemas, or set type');
-  if (problem !== undefined) yield { key: 'kind', message: problem };
+  if (problem !== undefined) yield { key: 'kind', ...problem };
   else if (service !== undefined) {
     const found = service.methods.find((known) => known.name === rpc);
     if (found !== undefined) yield* bodyProblems(body, found.input, schemas, ignoreCase);
@@ -39,7 +37,7 @@ function* problemsOf(
   }
 }
 
-function* bodyProblems(body: unknown, typeName: string, schemas: Schemas, ignoreCase: boolean): Iterable<Omit<RouteProblem, 'index'>> {
+function* bodyProblems(body: unknown, typeName: string, schemas: Schemas, ignoreCase: boolean): Iterable<ConfigProblem> {
   const type = schemas.message(typeName);
   const message = body === undefined || type === undefined ? undefined : findBodyProblem(body, type, schemas.registry, ignoreCase);
   if (message !== undefined) yield { key: 'body', message };

@@ -1,26 +1,13 @@
 import { toError } from '../../common/errors.ts';
-import { type DialectName, dialects, isClusterDialect } from '../../member/dialects/index.ts';
-import type { RouteConfig } from '../config/schema.ts';
+import { withRemedy } from '../../common/problem.ts';
+import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
+import { type ConfigProblem, inEach } from '../config/problem.ts';
+import type { GatewayConfig, RouteConfig } from '../config/schema.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { BodyTemplate } from '../routes/body-template.ts';
 import { Template } from '../routes/template.ts';
+import { unknownMembership } from './memberships.ts';
 import { isLoop } from './topic-loop.ts';
-
-/** An error in the configuration of a route. */
-export interface RouteProblem {
-  /** Index of the route. */
-  readonly index: number;
-  /** The invalid key. Undefined if the problem concerns the whole route. */
-  readonly key?: keyof RouteConfig;
-  readonly message: string;
-}
-
-/** The parts of the configuration that routes depend on. */
-export interface RouteContext {
-  /** `nats.prefix`; undefined without the NATS API. */
-  readonly prefix: string | undefined;
-  readonly memberships: readonly { readonly name: string; readonly dialect: DialectName }[];
-}
 
 const TARGETS = ['kind', 'topic', 'actor'] as const;
 /** Keys that each target supports. */
@@ -34,42 +21,42 @@ const REQUIRED: typeof KEYS = { kind: ['subject', 'identity'], actor: ['subject'
 const TEMPLATES = ['kind', 'identity', 'method', 'topic', 'body'] as const;
 
 /** Finds errors in each route, and routes that would receive the same message. */
-export function findRouteProblems(routes: readonly RouteConfig[], context: RouteContext): RouteProblem[] {
+export function findRouteProblems(config: GatewayConfig): ConfigProblem[] {
+  const { routes, nats } = config;
   const patterns = routes.map(({ subject, from }) =>
     subject === undefined || from === 'topic' ? undefined : tryParse(() => SubjectPattern.parse(subject)),
   );
-  return routes.flatMap((route, index) => {
+  return inEach('routes', routes, (route, index) => {
     const pattern = patterns[index];
-    const problems = [...problemsOf(route, context)];
+    const problems = [...problemsOf(route, config)];
     if (route.from === 'topic') problems.push(...topicSourceProblems(route, routes));
     else if (pattern instanceof SubjectPattern) {
-      problems.push(...templateProblems(route, pattern), ...subjectProblems(pattern, context.prefix));
+      problems.push(...templateProblems(route, pattern), ...subjectProblems(pattern, nats?.prefix));
       const earlier = patterns.findIndex((other, place) => place < index && other instanceof SubjectPattern && other.overlaps(pattern));
       if (earlier >= 0) {
         const message = `${pattern.text} overlaps routes[${earlier}].subject, ${routes[earlier]?.subject}: both would receive the same messages`;
         problems.push({ key: 'subject', message });
       }
     } else if (pattern !== undefined) problems.push({ key: 'subject', message: pattern.message });
-    return problems.map((problem) => ({ index, ...problem }));
+    return problems;
   });
 }
 
-type Problem = Omit<RouteProblem, 'index'>;
-
 /** Finds errors in the route of a stream. @param pattern the subjects that the stream consumes */
-export function findTargetProblems(route: RouteConfig, pattern: SubjectPattern, context: RouteContext): Problem[] {
-  return [...problemsOf(route, context), ...templateProblems(route, pattern)];
+export function findTargetProblems(route: RouteConfig, pattern: SubjectPattern, config: GatewayConfig): ConfigProblem[] {
+  return [...problemsOf(route, config), ...templateProblems(route, pattern)];
 }
 
-function* problemsOf(route: RouteConfig, { prefix, memberships }: RouteContext): Iterable<Problem> {
-  if (prefix === undefined) yield { message: 'requires the NATS API: add a nats section' };
+function* problemsOf(route: RouteConfig, { nats, memberships, limits }: GatewayConfig): Iterable<ConfigProblem> {
+  if ((route.timeout ?? 0) > limits.maxTimeout) yield { key: 'timeout', message: 'is above limits.maxTimeout' };
+  if (nats === undefined) yield { key: '', ...withRemedy('requires the NATS API', 'add a nats section') };
   const [target, second] = TARGETS.filter((key) => route[key] !== undefined);
   if (target === undefined) {
-    yield { message: 'has no target: set kind, topic or actor' };
+    yield { key: '', ...withRemedy('has no target', 'set kind, topic or actor') };
     return;
   }
   if (second !== undefined) {
-    yield { key: second, message: `cannot be combined with ${target}: set only one of ${TARGETS.join(', ')}` };
+    yield { key: second, ...withRemedy(`cannot be combined with ${target}`, `set only one of ${TARGETS.join(', ')}`) };
     return;
   }
   const destination = route.from === 'topic' ? 'subject' : target;
@@ -85,13 +72,8 @@ function* problemsOf(route: RouteConfig, { prefix, memberships }: RouteContext):
   if (target === 'kind') yield* methodProblems(route);
   const membership = route.actor?.membership ?? route.membership;
   const known = memberships.find(({ name }) => name === membership);
-  if (membership !== undefined && known === undefined) {
-    const names = memberships.map(({ name }) => name).join(', ');
-    yield {
-      key: route.actor === undefined ? 'membership' : 'actor',
-      message: `unknown membership ${membership}; known memberships: ${names}`,
-    };
-  }
+  if (membership !== undefined && known === undefined)
+    yield { key: route.actor === undefined ? 'membership' : 'actor', message: unknownMembership(membership, memberships) };
   if (target === 'topic' && memberships.some(({ name, dialect }) => name === (membership ?? name) && !isClusterDialect(dialects[dialect])))
     yield { key: 'topic', message: 'is not supported with dialect classic: Kotlin nodes have no topics' };
   const { actor } = route;
@@ -101,7 +83,7 @@ function* problemsOf(route: RouteConfig, { prefix, memberships }: RouteContext):
 }
 
 /** Finds errors in a route from a topic to a subject. */
-function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]): Iterable<Problem> {
+function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]): Iterable<ConfigProblem> {
   const { subject = '', topic = '' } = route;
   const pattern = tryParse(() => SubjectPattern.parse(subject));
   if (pattern instanceof Error) yield { key: 'subject', message: pattern.message };
@@ -117,7 +99,7 @@ function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]
   }
 }
 
-function* methodProblems({ method, type }: RouteConfig): Iterable<Problem> {
+function* methodProblems({ method, type }: RouteConfig): Iterable<ConfigProblem> {
   if (method === undefined && type === undefined) {
     yield { key: 'method', message: 'is required in a route to a kind, unless type is set' };
   } else if (method === '-' && type === undefined) yield { key: 'type', message: 'is required by method -' };
@@ -126,7 +108,7 @@ function* methodProblems({ method, type }: RouteConfig): Iterable<Problem> {
   }
 }
 
-function* templateProblems(route: RouteConfig, pattern: SubjectPattern): Iterable<Problem> {
+function* templateProblems(route: RouteConfig, pattern: SubjectPattern): Iterable<ConfigProblem> {
   for (const key of TEMPLATES) {
     const written = route[key];
     if (written === undefined) continue;
@@ -140,14 +122,14 @@ function* templateProblems(route: RouteConfig, pattern: SubjectPattern): Iterabl
   }
 }
 
-function* subjectProblems(pattern: SubjectPattern, prefix: string | undefined): Iterable<Problem> {
+function* subjectProblems(pattern: SubjectPattern, prefix: string | undefined): Iterable<ConfigProblem> {
   if (prefix !== undefined && pattern.overlaps(SubjectPattern.parse(`${prefix}.>`))) {
     yield { key: 'subject', message: `${pattern.text} overlaps ${prefix}.>, the subjects of virtual actors (nats.prefix)` };
   }
   yield* systemSubjectProblems(pattern);
 }
 
-function* systemSubjectProblems({ text }: SubjectPattern): Iterable<Problem> {
+function* systemSubjectProblems({ text }: SubjectPattern): Iterable<ConfigProblem> {
   if (/^(?:\$|_INBOX(?:\.|$))/.test(text)) yield { key: 'subject', message: `${text} is reserved for NATS` };
 }
 

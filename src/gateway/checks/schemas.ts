@@ -1,16 +1,16 @@
 import { toError } from '../../common/errors.ts';
-import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import { ConfigError, type ConfigProblem, type GatewayConfig } from '../config/index.ts';
-import { findKindProblem } from '../schemas/kind-problem.ts';
+import { inEach } from '../config/problem.ts';
 import type { LiveSchemasOptions } from '../schemas/live-schemas.ts';
 import { Schemas } from '../schemas/schemas.ts';
-import { findSharedArgument } from '../schemas/shared-argument.ts';
-import { findUnknownMethods } from './access.ts';
+import { findAccessSchemaProblems } from './access.ts';
+import { findFederationSchemaProblems } from './federation.ts';
 import { findProgramSchemaProblems } from './programs.ts';
 import { findSchemaProblems } from './route-schemas.ts';
+import { findStreamSchemaProblems } from './streams.ts';
 
 /** The parts of the configuration that depend on schemas. */
-export type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation' | 'access' | 'memberships'> &
+type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation' | 'access' | 'memberships'> &
   Partial<Pick<GatewayConfig, 'fieldNames' | 'programs'>>;
 
 /**
@@ -38,37 +38,14 @@ export function checkedAgainst(...[config, hosted]: Parameters<typeof loadSchema
  * Finds kinds, methods and types that a route uses but the schemas do not define. Also checks the routes of streams, kinds that
  * cannot be offered to other clusters without a schema, the kinds of programs, and the methods of access rules.
  */
-export function findSchemaConflicts(
-  { routes, streams, federation, access, memberships, fieldNames, programs = [] }: SchemaUsers,
-  schemas: Schemas,
-): ConfigProblem[] {
-  const ignoreCase = fieldNames === 'ignoreCase';
-  const inRoutes = findSchemaProblems(routes, schemas, ignoreCase).map(({ index, key, message }) => ({
-    key: `routes[${index}].${key}`,
-    message,
-  }));
-  const streamRoutes = streams.map(({ route }) => route);
-  const inStreams = findSchemaProblems(streamRoutes, schemas, ignoreCase).map(({ index, key, message }) => ({
-    key: `streams[${index}].route.${key}`,
-    message,
-  }));
-  const dialectOf = (membership: string) => dialects[memberships.find(({ name }) => name === membership)!.dialect];
-  const inFederation = federation.flatMap(({ kind, from, to }, index) => {
-    const [home, callers] = [dialectOf(from), to.map(dialectOf)];
-    const hasKotlin = [home, ...callers].some((dialect) => !isClusterDialect(dialect));
-    // Go members do not send the type of the argument.
-    const needsSchema = hasKotlin || (home.grain.needsTypeName && callers.some((dialect) => dialect !== home));
-    const message =
-      (needsSchema ? findKindProblem(kind, schemas) : undefined) ?? (hasKotlin ? findSharedArgument(schemas.findService(kind)) : undefined);
-    return message === undefined ? [] : [{ key: `federation[${index}].kind`, message }];
-  });
-  const inAccess = findUnknownMethods(access, schemas).map(({ index, key, message }) => ({ key: `access[${index}].${key}`, message }));
+export function findSchemaConflicts(config: SchemaUsers, schemas: Schemas): ConfigProblem[] {
+  const ignoreCase = config.fieldNames === 'ignoreCase';
   return [
-    ...inRoutes,
-    ...inStreams,
-    ...inFederation,
-    ...findProgramSchemaProblems({ programs, memberships, federation }, schemas),
-    ...inAccess,
+    ...inEach('routes', config.routes, (route) => findSchemaProblems(route, schemas, ignoreCase)),
+    ...findStreamSchemaProblems(config, schemas, ignoreCase),
+    ...findFederationSchemaProblems(config, schemas),
+    ...findProgramSchemaProblems(config, schemas),
+    ...findAccessSchemaProblems(config, schemas),
   ];
 }
 

@@ -89,7 +89,8 @@ export class Access implements HttpAccess {
     const answer = anyOf(this.#rules, allows);
     if (answer !== undefined) return answer;
     throw new AmbiguousKind(
-      'it is not known at the moment whether an access rule allows this kind, because of the kinds that members host: use full names of kinds in the rules and in calls',
+      'it is not known at the moment whether an access rule allows this kind, because of the kinds that members host',
+      'use full names of kinds in the rules and in calls',
     );
   }
 

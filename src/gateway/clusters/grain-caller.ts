@@ -429,7 +429,7 @@ export class GrainCaller implements ClusterClient {
     const now = performance.now();
     if (now < this.#nextHintMs) return '';
     this.#nextHintMs = now + HINT_INTERVAL_MS;
-    return unhostedHint(name, memberships);
+    return unhostedHint(name, memberships).message;
   }
 
   /** @throws ProtogateError UNREACHABLE, TOO_LARGE */

@@ -1,7 +1,8 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { didYouMean } from '../../common/nearest.ts';
 import type { ClusterClient, KindDescription } from '../api/cluster-client.ts';
 import { escapeToken } from '../nats/subject.ts';
-import { didYouMean } from '../schemas/kind-problem.ts';
+import { nearestKind } from '../schemas/kind-problem.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import { exampleOf } from '../transcode/example.ts';
@@ -18,8 +19,10 @@ export function describeKind(
   const found = exact.length > 0 ? exact : kinds.filter(({ kind }) => shortNameOf(kind) === name);
   if (found.length === 0) {
     const similar = didYouMean(
-      name,
-      kinds.map(({ kind }) => kind),
+      nearestKind(
+        name,
+        kinds.map(({ kind }) => kind),
+      ),
     );
     throw new ProtogateError('NO_SUCH_KIND', `no member hosts the kind ${name}${similar}`);
   }

@@ -1,5 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { didYouMean } from '../schemas/kind-problem.ts';
+import { didYouMean } from '../../common/nearest.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
+import { nearestKind } from '../schemas/kind-problem.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import type { CallNames, CallTarget } from '../telemetry/call-table.ts';
@@ -18,8 +20,8 @@ export interface HostedKind<T> {
  * a message in a stream waits.
  */
 export class AmbiguousKind extends ProtogateError {
-  constructor(message: string) {
-    super('UNREACHABLE', message);
+  constructor(summary: string, remedy: string) {
+    super('UNREACHABLE', summary, { remedy });
   }
 }
 
@@ -54,10 +56,10 @@ export function onlyKind<T extends { readonly name: string }>(name: string, foun
   if (first === undefined || found.length === 1) return first;
   if (found.every(({ kind }) => kind === first.kind)) {
     const hosts = found.map(({ membership }) => membership.name).join(' and ');
-    throw new AmbiguousKind(`kind ${name} is hosted in ${hosts}: choose one with the header Grain-Membership`);
+    throw new AmbiguousKind(`kind ${name} is hosted in ${hosts}`, 'choose one with the header Grain-Membership');
   }
   const kinds = found.map(({ membership, kind }) => `${kind} (${membership.name})`).join(' or ');
-  throw new AmbiguousKind(`${name} can mean ${kinds}: use the full name of the kind`);
+  throw new AmbiguousKind(`${name} can mean ${kinds}`, 'use the full name of the kind');
 }
 
 /** Returns what a call reaches, for `CallTable`. */
@@ -104,12 +106,10 @@ export function ruleMeans(
 }
 
 /** The end of an error message about a kind that no member of these memberships hosts. Can be empty. */
-export function unhostedHint(name: string, memberships: readonly Pick<Membership, 'name' | 'kinds' | 'lacksKinds'>[]): string {
+export function unhostedHint(name: string, memberships: readonly Pick<Membership, 'name' | 'kinds' | 'lacksKinds'>[]): Problem {
   const unknown = memberships.find(({ lacksKinds }) => lacksKinds);
   if (unknown !== undefined)
-    return `; the static member list of ${unknown.name} contains no kinds: write { address, kinds } for each member`;
-  return didYouMean(
-    name,
-    memberships.flatMap(({ kinds }) => kinds.kinds),
-  );
+    return withRemedy(`; the static member list of ${unknown.name} contains no kinds`, 'write { address, kinds } for each member');
+  const hosted = memberships.flatMap(({ kinds }) => kinds.kinds);
+  return { message: didYouMean(nearestKind(name, hosted)) };
 }

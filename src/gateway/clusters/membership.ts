@@ -3,6 +3,7 @@ import { backoffMs } from '../../common/backoff.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { Problem } from '../../common/problem.ts';
 import { unlessAborted, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import { ClientChanged, ClientsOnly, Cluster, type ClusterKind, ClusterTopology, kindName } from '../../member/cluster/index.ts';
@@ -49,7 +50,7 @@ export interface MembershipDeps {
   /** What such kinds wait for, for a status text. */
   readonly missingKinds: (membership: Membership) => readonly string[];
   /** Describes kinds of the configuration that no member hosts: see `UnhostedKinds`. */
-  readonly unhostedKinds: (membership: Membership) => readonly string[];
+  readonly unhostedKinds: (membership: Membership) => readonly Problem[];
   /** Kinds that only actors can call, not NATS and HTTP clients. */
   readonly internal: readonly ClusterKind[];
   readonly schemas: Pick<LiveSchemas, 'current' | 'onChange'>;
@@ -189,7 +190,7 @@ export class Membership {
     if (withheld.length > 0) details.push(`does not offer ${withheld.join(', ')} because other members host it`);
     const missing = this.#deps.missingKinds(this);
     if (missing.length > 0) details.push(`does not host ${missing.join(', ')}${this.#isOnlyClient ? ', because it is a client' : ' yet'}`);
-    details.push(...this.#deps.unhostedKinds(this), ...this.#deps.schemas.current.ignored);
+    details.push(...[...this.#deps.unhostedKinds(this), ...this.#deps.schemas.current.ignored].map(({ message }) => message));
     if (silentMembers.length > 0) details.push(`no reply from ${this.canCall ? '' : 'any of them: '}${formatAddresses(silentMembers)}`);
     const ready = this.canCall && withheld.length === 0 && missing.length === 0;
     if (obstacle === undefined) return { ready, detail: details.join(', ') };

@@ -65,6 +65,6 @@ export class PeerTypes {
   methodProblems(kinds: readonly string[]): readonly string[] {
     const { dialect, schemas } = this.#deps;
     if (isClusterDialect(dialect)) return [];
-    return [...new Set(kinds)].flatMap((kind) => findSharedArgument(schemas.current.findService(kind)) ?? []);
+    return [...new Set(kinds)].flatMap((kind) => findSharedArgument(schemas.current.findService(kind))?.message ?? []);
   }
 }

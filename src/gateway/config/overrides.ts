@@ -1,4 +1,4 @@
-import { nearest } from '../../common/nearest.ts';
+import { didYouMean, nearest } from '../../common/nearest.ts';
 import type { Draft, Tree } from './document.ts';
 import { formatPath, type Path } from './path.ts';
 import type { Origin } from './problem.ts';
@@ -103,6 +103,5 @@ function normalize(key: string): string {
 /** The message for an unknown key, with the most similar known key. */
 export function unknownKey(name: string, known: readonly string[]): string {
   if (known.length === 0) return 'unknown key: its parent is not a section';
-  const near = nearest(name, known);
-  return near === undefined ? `unknown key; known keys: ${known.join(', ')}` : `unknown key; did you mean ${near}?`;
+  return `unknown key${didYouMean(nearest(name, known), `known keys: ${known.join(', ')}`)}`;
 }

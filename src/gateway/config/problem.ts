@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
+import type { Problem } from '../../common/problem.ts';
 import type { Path } from './path.ts';
 import type { GatewayConfig } from './schema.ts';
 
@@ -10,11 +11,24 @@ export type Origin =
   | { readonly source: 'flag'; readonly text: string };
 
 /** One error in a configuration. */
-export interface ConfigProblem {
+export interface ConfigProblem extends Problem {
   /** Path such as `memberships[0].provider.consul.url`. Empty for the whole file. */
   readonly key: string;
-  readonly message: string;
   readonly origin?: Origin;
+}
+
+/** Puts the path of a section before the keys of its problems. An empty key means the section itself. */
+export function inSection(section: string, problems: Iterable<ConfigProblem>): ConfigProblem[] {
+  return Array.from(problems, (problem) => ({ ...problem, key: problem.key === '' ? section : `${section}.${problem.key}` }));
+}
+
+/** Checks each entry of a list. The keys that `problemsOf` returns are relative to the entry. */
+export function inEach<T>(
+  list: string,
+  entries: readonly T[],
+  problemsOf: (entry: T, index: number) => Iterable<ConfigProblem>,
+): ConfigProblem[] {
+  return entries.flatMap((entry, index) => inSection(`${list}[${index}]`, problemsOf(entry, index)));
 }
 
 export interface LoadedConfig {

@@ -13,7 +13,7 @@ export const configChecks: readonly Check[] = [
     // The schemas of a NATS bucket are known only now.
     run: ({ config, schemas }) => [
       ...(schemas.incomplete ? [] : describeProblems(new ConfigError(findSchemaConflicts(config, schemas.current)))),
-      ...schemas.current.ignored.map((text) => ({ ...problemIn(text, ''), status: 'warning' }) as const),
+      ...schemas.current.ignored.map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const),
     ],
   },
 ];

@@ -106,7 +106,7 @@ async function checkAccess({ agent, membership, subject }: Access): Promise<read
       const remedy =
         error.statusCode === 403
           ? 'correct memberships[].provider.consul.token'
-          : remedyFor(error.message, {
+          : remedyFor(toError(error.cause), {
               name: 'the Consul agent',
               start: 'start the Consul agent, or correct memberships[].provider.consul.url',
               tls: 'memberships[].provider.consul.tls',
@@ -114,7 +114,7 @@ async function checkAccess({ agent, membership, subject }: Access): Promise<read
             });
       return [{ status: 'error', title: `Consul at ${agent.url}: ${toError(error.cause).message}`, detail: error.message, remedy }];
     }
-    if (error instanceof ProtogateError) return [problemIn(error.message, 'correct memberships[].provider.consul')];
+    if (error instanceof ProtogateError) return [problemIn(error, 'correct memberships[].provider.consul')];
     throw error;
   }
 }
@@ -124,10 +124,10 @@ function failingEntries({ entries }: Consul): readonly Finding[] {
   const members = new Map<string, string[]>();
   for (const entry of entries) {
     const address = addressIn(entry);
-    const check = failingCheck(entry, address);
-    const problem = check?.includes('TTL expired')
+    const check = entry.Checks?.find(({ Status }) => Status !== 'passing');
+    const problem = check?.Output.includes('TTL expired')
       ? `the TTL of ${address} has expired: it has ended, or it renews its check too late`
-      : check;
+      : failingCheck(entry, address);
     if (problem !== undefined) members.set(problem, [...(members.get(problem) ?? []), address]);
   }
   return Array.from(members, ([title, addresses]) => ({

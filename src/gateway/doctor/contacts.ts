@@ -1,4 +1,5 @@
 import { connect as connectTls } from 'node:tls';
+import { ProtogateError } from '../../common/errors.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
 import { handshake, memberReplies } from '../../member/cluster/liveness/probe.ts';
 import { hostAndPortOf, isClientId } from '../../member/cluster/members/member.ts';
@@ -28,6 +29,8 @@ export interface Contact {
   readonly id?: string;
   /** Why the handshake failed. */
   readonly failure?: string;
+  /** The error of gRPC, or that of the time limit. */
+  readonly cause?: Error | undefined;
   /** What the node expects. Only known if the handshake failed but the port accepts connections. */
   readonly expects?: 'tls' | 'plain text' | undefined;
   /** Duration of the handshake, in ms. */
@@ -78,7 +81,8 @@ async function contact(membership: Membership, member: Listed, signal: AbortSign
   if (found instanceof Error) {
     const failure =
       found.name === 'TimeoutError' ? `${address} does not reply: its process is frozen, or a firewall drops packets` : found.message;
-    return { ...contact, failure, expects: await expectationOf(member), replies: false };
+    const cause = found instanceof ProtogateError ? (found.cause as Error | undefined) : found;
+    return { ...contact, failure, cause, expects: await expectationOf(member), replies: false };
   }
   const { id } = found;
   // A static list can also lead to clients, such as gateways that host nothing.

@@ -1,12 +1,9 @@
+import type { Problem } from '../../common/problem.ts';
 import type { Finding } from './check.ts';
 
-/**
- * Describes an error, or another text about a problem. These texts name the cause first, and what to do after the last colon.
- * @param remedy what to do if the text does not say it
- */
-export function problemIn(text: string, remedy: string): Finding & { readonly remedy: string } {
-  const [, title = text, advice = remedy] = /^(.*): (.*)$/s.exec(text) ?? [];
-  return { status: 'error', title, remedy: advice };
+/** Describes an error, or another problem. @param otherwise what to do if the problem has no remedy */
+export function problemIn({ message, summary = message, remedy }: Problem, otherwise = ''): Finding {
+  return { status: 'error', title: summary, remedy: remedy ?? otherwise };
 }
 
 /** The first names, and the number of the others. */

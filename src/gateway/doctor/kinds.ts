@@ -1,4 +1,5 @@
 import { toError } from '../../common/errors.ts';
+import { prefixed } from '../../common/problem.ts';
 import { hasActor } from '../../member/cluster/liveness/probe.ts';
 import { isClusterDialect, lookupError } from '../../member/dialects/index.ts';
 import { keyOf } from '../checks/federation.ts';
@@ -33,7 +34,7 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
   const { name, kinds, cluster } = membership;
   const findings: Finding[] = new UnhostedKinds({ ...config, federation: [] }, memberships, schemas)
     .in(membership)
-    .map((text) => ({ ...problemIn(text, 'correct the name, or start the members that host the kind'), status: 'warning' }));
+    .map((problem) => ({ ...problemIn(problem, 'correct the name, or start the members that host the kind'), status: 'warning' }));
   // If this gateway hosts actors, perhaps it only gets calls.
   if (membership.lacksKinds && cluster.members.length > 0 && !hostsActors(subject, membership)) {
     const title = `the static member list of ${name} contains no kinds, so their actors cannot be called`;
@@ -42,9 +43,8 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
   const undefinedKinds = schemas.incomplete ? [] : kinds.kinds.filter((kind) => findKindProblem(kind, schemas.current) !== undefined);
   const [first] = undefinedKinds;
   if (first !== undefined) {
-    const { title, remedy } = problemIn(findKindProblem(first, schemas.current)!, 'add its .proto file to schemas');
     const detail = undefinedKinds.length > 1 ? `all such kinds: ${listed(undefinedKinds)}` : undefined;
-    findings.push({ status: 'warning', title, remedy, ...(detail && { detail }) });
+    findings.push({ ...problemIn(findKindProblem(first, schemas.current)!), status: 'warning', ...(detail && { detail }) });
   }
   const single = kinds.kinds.filter((kind) => kinds.hostsOf(kind).length === 1);
   if (single.length > 0 && isClusterDialect(membership.dialect))
@@ -59,7 +59,8 @@ async function probe({ probe: wanted, config, isRunning, memberships, schemas, s
     const found = onlyKind(wanted.kind, kindsNamed(wanted.kind, memberships, schemas));
     if (found === undefined && !isRunning && hasProgram(config, schemas, wanted.kind))
       return [{ status: 'skipped', title: `no member hosts ${wanted.kind} yet`, detail: ONLY_WHILE_RUNNING }];
-    if (found === undefined) return [problemIn(`no member hosts the kind ${wanted.kind}${unhostedHint(wanted.kind, memberships)}`, remedy)];
+    if (found === undefined)
+      return [problemIn(prefixed(`no member hosts the kind ${wanted.kind}`, unhostedHint(wanted.kind, memberships)), remedy)];
     const { membership, kind } = found;
     const startedMs = performance.now();
     const result = await membership.cluster.get(wanted.identity, kind, signal);
@@ -79,7 +80,7 @@ async function probe({ probe: wanted, config, isRunning, memberships, schemas, s
     return [{ status: 'info', title, detail: 'this check has activated the actor if it was not active', membership: membership.name }];
   } catch (error) {
     signal.throwIfAborted();
-    return [problemIn(toError(error).message, remedy)];
+    return [problemIn(toError(error), remedy)];
   }
 }
 
@@ -112,19 +113,18 @@ function checkFederation(subject: Subject): readonly Finding[] {
       return [{ status: 'skipped', title, detail: 'only a running gateway has loaded the module in `host`' }];
     }
     if (fullName === undefined) {
-      const unhosted = new UnhostedKinds({ federation: [entry], access: [], routes: [], streams: [] }, memberships, schemas).in(from);
-      return unhosted.map((text) =>
-        problemIn(text.replace('federation[0]', key), `correct ${key}.kind, or start the members that host it`),
-      );
+      const named = { key, kind: entry.kind, membership: entry.from, to: entry.to };
+      const unhosted = new UnhostedKinds(config, memberships, schemas).describeKind(named);
+      return [problemIn(unhosted, `correct ${key}.kind, or start the members that host it`)];
     }
     const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, schemas.current);
-    if (problem !== undefined) return [problemIn(`${key}: ${problem}`, 'add its .proto file to schemas')];
+    if (problem !== undefined) return [problemIn(prefixed(`${key}: `, problem))];
     return entry.to.map((target): Finding => {
       const { cluster, dialect } = membershipOf(target);
       if (!cluster.joined) return unknown(membershipOf(target));
       const offer = { home, homeCluster: from.clusterName, membership: target, name: offeredName(entry, home, dialect) };
       const conflicts = conflictingMembers(offer, cluster.members);
-      if (conflicts.length > 0) return problemIn(describeConflict(offer, conflicts), '');
+      if (conflicts.length > 0) return problemIn(describeConflict(offer, conflicts));
       const title = `members of ${target} can call ${fullName} of ${from.name} with the name ${offer.name}`;
       return {
         status: 'ok',

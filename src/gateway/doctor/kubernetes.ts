@@ -77,23 +77,21 @@ async function checkAccess({ membership, config, subject }: CheckedMembership): 
 
 function accessProblem(error: unknown): Finding {
   if (!(error instanceof ProtogateError)) throw error;
-  const status = error instanceof KubernetesFailure ? error.statusCode : undefined;
-  if (status === undefined || !error.message.startsWith('cannot '))
-    return problemIn(error.message, 'correct memberships[].provider.kubernetes');
+  if (!(error instanceof KubernetesFailure)) return problemIn(error, 'correct memberships[].provider.kubernetes');
   const remedy =
-    status === 0
+    error.statusCode === 0
       ? 'check that the API server runs, that ca.crt is its CA, and that no NetworkPolicy blocks connections from this pod to it'
       : 'see the log of the API server, and its admission rules';
-  return { status: 'error', title: error.message, remedy };
+  return problemIn(error, remedy);
 }
 
 async function checkLabels({ config, listing, membership, subject }: Pods): Promise<readonly Finding[]> {
   try {
     checkDialect(config.cluster, listing);
   } catch (error) {
-    return [problemIn(toError(error).message, '')];
+    return [problemIn(toError(error))];
   }
-  const problems = [...listing.incomplete, ...listing.foreign].map(({ text }) => problemIn(text, ''));
+  const problems = [...listing.incomplete, ...listing.foreign].map((problem) => problemIn(problem));
   return [...problems, ...(await mixedForms(membership, subject))];
 }
 
@@ -113,7 +111,7 @@ async function checkPodOfGateway({ api, config, dialect, membership, subject }: 
   const port = advertise.port || listen.port || (clusterIn(pod) === config.cluster && portIn(pod)) || 0;
   const refusal = await checkOwnPod(pod, { host: advertise.host, port }, dialect).catch(toError);
   const findings = [
-    ...(refusal === undefined ? [] : [problemIn(refusal.message, '')]),
+    ...(refusal === undefined ? [] : [problemIn(refusal)]),
     ...checkProbePort(pod, subject),
     ...pod.containers.flatMap((container) => checkProbe(container, subject)),
     ...(subject.isRunning && !isReady(pod) ? [notReadyFinding(pod, 'error', 'this gateway hosts no actors')] : []),
@@ -169,7 +167,7 @@ async function checkMembers({ api, dialect, listing, membership, subject }: Pods
   const known = new Set(members.map(listedIdOf));
   const removed = listing.members.filter((each) => joined && isOther(each) && !known.has(each.member.id));
   return [
-    ...listing.stranded.map(({ text }) => problemIn(text, '')),
+    ...listing.stranded.map((problem) => problemIn(problem)),
     ...replaced,
     ...listing.notReady.filter(isOther).map(({ pod }) => notReadyFinding(pod, 'warning', 'it is not a member')),
     ...removed.map(

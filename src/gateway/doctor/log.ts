@@ -13,11 +13,11 @@ export const logChecks: readonly Check[] = [
 
 function readLog({ logged }: Subject): readonly Finding[] {
   if (logged === undefined) throw new NotChecked('this needs a running gateway');
-  return logged.slice(0, MAX_PROBLEMS).map(({ level, text, count, firstAt, lastAt }) => ({
+  return logged.slice(0, MAX_PROBLEMS).map(({ level, text, code, count, firstAt, lastAt }) => ({
     status: level === 'error' ? 'error' : 'warning',
     title: text,
     detail: count === 1 ? `logged at ${timeOf(lastAt)}` : `logged ${count} times since ${timeOf(firstAt)}, last at ${timeOf(lastAt)}`,
-    remedy: text.includes('PERMISSIONS_VIOLATION') ? PERMISSION : 'see the lines of the log at this time',
+    remedy: code === 'PERMISSIONS_VIOLATION' ? PERMISSION : 'see the lines of the log at this time',
   }));
 }
 

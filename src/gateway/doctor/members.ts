@@ -136,8 +136,12 @@ function checkReplies({ membership, config, contacts }: Members): readonly Findi
   const failed = contacts.filter((contact) => contact.failure !== undefined && !differsInTls(contact, config));
   const replied = contacts.filter(({ failure }) => failure === undefined);
   const start = remedyForRefusal(config);
-  const findings = failed.map(({ address, failure = '' }): Finding => {
-    const remedy = remedyFor(failure, { name: 'this member', start, tls: 'memberships[].tls' });
+  const findings = failed.map(({ address, failure = '', cause, expects }): Finding => {
+    // The member closes the connection, and does not say why.
+    const isOwnCertificate = expects === 'tls' && membership.cluster.remote.certificateProblem !== undefined;
+    const remedy = isOwnCertificate
+      ? 'replace the file in memberships[].tls.cert'
+      : remedyFor(cause, { name: 'this member', start, tls: 'memberships[].tls' });
     return { status: 'error', title: failure, remedy, peer: address };
   });
   if (replied.length === 0) return findings;

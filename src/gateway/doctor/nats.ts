@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDue } from '../../common/certificate.ts';
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { toError } from '../../common/errors.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { formatSize } from '../../common/units.ts';
 import { within } from '../../common/waiting.ts';
@@ -19,6 +19,7 @@ import { checkDurable, findStream } from '../streams/durable-consumer.ts';
 import { NOTICE_MS } from './certificate.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { remedyFor } from './connection.ts';
+import { problemIn } from './finding.ts';
 
 /** Time limit of a reply, in ms. */
 const TIMEOUT_MS = 2000;
@@ -47,10 +48,11 @@ async function examineConnection({ nats, config, isRunning }: Subject): Promise<
   if (nats === undefined) throw new NotChecked('the gateway is still starting');
   const { prefix, queue } = config.nats!;
   if (nats.client === undefined) {
-    const detail = nats.status().detail.replace('not connected to', 'cannot connect to NATS at');
+    const { addresses, lastError } = nats.attempts;
+    const detail = `cannot connect to NATS at ${addresses.join(', ')}${lastError === undefined ? '' : `: ${lastError.message}`}`;
     // PG504 reports expired credentials, and an expired JWT is the reason of this error.
     if (examineCredentials(config.nats).some(({ status }) => status === 'error')) throw new NotChecked(detail);
-    return [{ status: 'error', title: detail, remedy: natsRemedy(detail) }];
+    return [{ status: 'error', title: detail, remedy: natsRemedy(lastError) }];
   }
   // This subject has the same permissions as the subjects of calls, but no calls.
   const unsubscribe = isRunning ? undefined : nats.subscribe(`${prefix}.protogate-doctor.>`, () => {}, { queue });
@@ -90,9 +92,9 @@ async function roundTripMs(client: NonNullable<NatsConnection['client']>): Promi
   return shortest;
 }
 
-function natsRemedy(reason: string): string {
-  if (/auth/i.test(reason)) return 'correct nats.credentials, or the user and password in nats.url';
-  return remedyFor(reason, {
+function natsRemedy(cause: Error | undefined): string {
+  if (/auth/i.test(cause?.message ?? '')) return 'correct nats.credentials, or the user and password in nats.url';
+  return remedyFor(cause, {
     name: 'the NATS server',
     start: 'start the NATS server, or correct nats.url',
     tls: 'nats.tls',
@@ -207,15 +209,12 @@ async function compareGateways({ nats, config, memberships, schemas }: Subject):
   if (nats?.client === undefined) throw new NotChecked('not connected to NATS');
   const common = commonOptions(config.nats!, config, memberships, schemas);
   const group = new QueueGroup({ ...common, connection: nats, id: memberships[0]!.cluster.memberId, logger: silentLogger });
-  const differences = (await group.findDifferences()).map((text) => ({ ...findingOf(new Error(text)), status: 'warning' }) as const);
+  const differences = (await group.findDifferences()).map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const);
   if (schemas.current.hosted !== undefined) return differences;
   const title = 'gateways with the same nats.queue have the same schemas';
   return [...differences, { status: 'skipped', title, detail: 'the doctor does not run the module in `host`' }];
 }
 
-/** The messages of this code base have the form `cause: remedy`. */
 function findingOf(thrown: unknown): Finding {
-  const { message } = thrown instanceof ProtogateError ? thrown : toNatsError(toError(thrown));
-  const [title = '', ...remedy] = message.split(': ');
-  return { status: 'error', title, remedy: remedy.join(': ') || 'see docs/streams.md' };
+  return problemIn(toNatsError(thrown), 'see docs/streams.md');
 }

@@ -36,7 +36,7 @@ async function examineBucket(manager: JetStreamManager, bucket: string, ttlMs: n
   try {
     const { config } = await manager.streams.info(`KV_${bucket}`);
     const problem = bucketTtlProblem(bucket, Math.round(config.max_age / 1e6), ttlMs);
-    return problem === undefined ? [] : [problemIn(problem, '')];
+    return problem === undefined ? [] : [problemIn(problem)];
   } catch (thrown) {
     // The gateway creates the bucket.
     if (jetstreamErrorCode(thrown) === STREAM_NOT_FOUND) return [];

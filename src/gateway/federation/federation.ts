@@ -60,7 +60,7 @@ export class Federation {
         if (conflicts.length > 0)
           limited(logger, `federation conflict ${membership}/${name}`)?.error(
             { membership, kind: name },
-            `federation: ${describeConflict(offer, conflicts)}`,
+            `federation: ${describeConflict(offer, conflicts).message}`,
           );
         if (offers.whyNotHosted(offer) === 'withheld' && joined && hostsOf(offer, members).length === 0) {
           releasing ??= setTimeout(() => {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../common/logger.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
 import { addressOf, type ClusterKind, type Member } from '../../member/cluster/index.ts';
 import { type Dialect, dialects } from '../../member/dialects/index.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
@@ -117,7 +118,7 @@ export class Offers {
       const hosts = hostsOf(offer, members);
       if (hosts.length === 0 || this.whyNotHosted(offer) === 'withheld') return [];
       this.setNotHosted(offer, 'withheld');
-      return { key: offer.key, message: describeConflict(offer, hosts) };
+      return { key: offer.key, ...describeConflict(offer, hosts) };
     });
     const forwarded = hosted.flatMap((name) => {
       const gateway = members.find(({ kinds }) => homeClusterOf(name, kinds) !== undefined);
@@ -242,11 +243,17 @@ export function describeLeft({ home, membership, name }: Pick<Offer, 'home' | 'm
 export function describeConflict(
   { home, membership, name }: Pick<Offer, 'home' | 'membership' | 'name'>,
   members: readonly Member[],
-): string {
+): Problem {
   const addresses = members.map(addressOf).join(', ');
   const homes = new Set(members.map(({ kinds }) => homeClusterOf(name, kinds)));
   if (!homes.has(undefined))
-    return `another gateway (${addresses}) also offers ${name} in ${membership}, but calls go to the cluster ${[...homes].join(', ')}, not to ${home.membership.name}: stop the wrong gateway, or offer the kind under another name (as)`;
+    return withRemedy(
+      `another gateway (${addresses}) also offers ${name} in ${membership}, but calls go to the cluster ${[...homes].join(', ')}, not to ${home.membership.name}`,
+      'stop the wrong gateway, or offer the kind under another name (as)',
+    );
   const exchange = home.fullName === undefined ? 'if these members are its home, exchange `from` and `to`; otherwise ' : '';
-  return `members of ${membership} also host ${name} (${addresses}), so a part of the calls would not reach ${home.membership.name}: ${exchange}offer the kind under another name (as), or remove it from these members`;
+  return withRemedy(
+    `members of ${membership} also host ${name} (${addresses}), so a part of the calls would not reach ${home.membership.name}`,
+    `${exchange}offer the kind under another name (as), or remove it from these members`,
+  );
 }

@@ -1,7 +1,7 @@
 import type { Logger } from '../../common/logger.ts';
 import { type ClusterKind, kindName } from '../../member/cluster/index.ts';
-import { findFederationProblems, type HostedEntry, whyOnlyClient } from '../checks/federation.ts';
-import { findSchemaConflicts } from '../checks/schemas.ts';
+import { findFederationSchemaProblems, type HostedEntry, problemsOfEntry } from '../checks/federation.ts';
+import { whyOnlyClient } from '../checks/memberships.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
@@ -34,8 +34,8 @@ export function offerHostedKinds(
       const entry = { kind: name, from: home.name, to: [target.name], as, timeout: FEDERATION_TIMEOUT_MS, host: true } as const;
       const all = [...federation, ...entries, entry];
       const [problem] = [
-        ...findFederationProblems(all, memberships).filter(({ index }) => index === all.length - 1),
-        ...(schemas.incomplete ? [] : findSchemaConflicts({ memberships, federation: [entry], ...NO_ROUTES }, schemas.current)),
+        ...problemsOfEntry(all.length - 1, { memberships, federation: all }),
+        ...(schemas.incomplete ? [] : findFederationSchemaProblems({ memberships, federation: [entry] }, schemas.current)),
       ];
       const level = whyOnlyClient(target) === undefined ? 'warn' : 'info';
       if (problem === undefined) entries.push(entry);
@@ -44,8 +44,6 @@ export function offerHostedKinds(
   }
   return entries;
 }
-
-const NO_ROUTES = { routes: [], streams: [], access: [] };
 
 /** Whether a `federation` entry with this name offers the kind. */
 function means(name: string, { names }: ClusterKind): boolean {

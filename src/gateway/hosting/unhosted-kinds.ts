@@ -1,3 +1,4 @@
+import { type Problem, prefixed, withRemedy } from '../../common/problem.ts';
 import { keyOf } from '../checks/federation.ts';
 import { constantOf } from '../checks/route-schemas.ts';
 import { kindsNamed, unhostedHint } from '../clusters/kind-names.ts';
@@ -29,7 +30,7 @@ export class UnhostedKinds {
   readonly #schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
   /** What the descriptions depend on. They are kept until it changes, because `/readyz` and `/metrics` read them. */
   #state: readonly unknown[] = [];
-  readonly #descriptions = new Map<string, readonly string[]>();
+  readonly #descriptions = new Map<string, readonly Problem[]>();
 
   constructor(config: KindUsers, memberships: readonly Membership[], schemas: Pick<LiveSchemas, 'current' | 'incomplete'>) {
     this.#named = [...kindsIn(config)];
@@ -38,7 +39,7 @@ export class UnhostedKinds {
   }
 
   /** Describes the kinds that members of this membership should host. Call it only while this process has joined. */
-  in({ name }: Membership): readonly string[] {
+  in({ name }: Membership): readonly Problem[] {
     const { current, incomplete } = this.#schemas;
     const state = [current, incomplete, ...this.#memberships.flatMap(({ kinds, cluster }) => [kinds, cluster.joined])];
     if (state.some((value, index) => value !== this.#state[index])) this.#descriptions.clear();
@@ -48,19 +49,20 @@ export class UnhostedKinds {
     return descriptions;
   }
 
-  #describe(name: string): readonly string[] {
+  #describe(name: string): readonly Problem[] {
     return this.#named
       .filter(
         (named) => (named.membership ?? name) === name && (named.to === undefined ? this.#isUnknown(named) : !this.#hosts(name, named)),
       )
-      .map((named) => this.#describeKind(named));
+      .map((named) => this.describeKind(named));
   }
 
-  #describeKind(named: NamedKind): string {
+  /** Describes one kind that no member hosts. */
+  describeKind(named: NamedKind): Problem {
     const { kind, key } = named;
     const meanings = this.#kindsNamed(named);
-    if (meanings.length < 2) return `no member hosts ${kind} (${key})${this.#hint(named)}`;
-    return `${kind} (${key}) can mean ${meanings.map((hosted) => hosted.kind).join(' or ')}: use the full name`;
+    if (meanings.length < 2) return prefixed(`no member hosts ${kind} (${key})`, this.#hint(named));
+    return withRemedy(`${kind} (${key}) can mean ${meanings.map((hosted) => hosted.kind).join(' or ')}`, 'use the full name');
   }
 
   /** Whether neither a member nor a schema has the kind. False while this is not known. */
@@ -82,9 +84,9 @@ export class UnhostedKinds {
     return new HomeKind(() => this.#memberships.find(({ name }) => name === membership)!, kind, this.#schemas).fullName !== undefined;
   }
 
-  #hint(named: NamedKind): string {
+  #hint(named: NamedKind): Problem {
     const host = named.to?.find((membership) => this.#hosts(membership, named));
-    if (host !== undefined) return `, but members of ${host} do: exchange \`from\` and \`to\``;
+    if (host !== undefined) return withRemedy(`, but members of ${host} do`, 'exchange `from` and `to`');
     return unhostedHint(named.kind, this.#candidates(named));
   }
 }

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { natsErrorCode } from '../nats/client/errors.ts';
 import type { Message } from '../nats/client/message.ts';
@@ -91,7 +92,7 @@ export class QueueGroup {
       if (others.length === 0 && !hadConflict) return;
       hadConflict = others.length > 0;
       if (hadConflict) {
-        const reason = this.#describeDifference(others[0] as Gateway);
+        const reason = this.#describeDifference(others[0] as Gateway).message;
         limited(this.#options.logger, 'queue group', 'difference', LOG_LIMIT)?.error({}, `not accepting requests: ${reason}`);
         onConflict(reason);
       }
@@ -108,8 +109,8 @@ export class QueueGroup {
     for (const other of (await this.#pingOthers(JSON.stringify(self))) ?? []) this.#compare(other);
   }
 
-  /** Describes how other gateways that share requests with this one differ from it: one text for each part of the configuration. */
-  async findDifferences(): Promise<readonly string[]> {
+  /** Describes how other gateways that share requests with this one differ from it: one problem for each part of the configuration. */
+  async findDifferences(): Promise<readonly Problem[]> {
     const others = (await this.#pingOthers('')) ?? [];
     return [...new Map(others.flatMap((other) => [...this.#differencesFrom(other)])).values()];
   }
@@ -148,11 +149,12 @@ export class QueueGroup {
   }
 
   #compare(other: Gateway): void {
-    for (const [part, text] of this.#differencesFrom(other)) limited(this.#options.logger, 'queue group', part, LOG_LIMIT)?.error({}, text);
+    for (const [part, { message: text }] of this.#differencesFrom(other))
+      limited(this.#options.logger, 'queue group', part, LOG_LIMIT)?.error({}, text);
   }
 
   /** The parts that differ, each with a description. */
-  #differencesFrom(other: Gateway): ReadonlyMap<string, string> {
+  #differencesFrom(other: Gateway): ReadonlyMap<string, Problem> {
     if (!this.#sharesRequestsWith(other)) return new Map();
     const { common = {}, queue } = this.#options;
     // Older gateways do not describe all parts.
@@ -160,17 +162,21 @@ export class QueueGroup {
       (part) => other.metadata[part] !== undefined && other.metadata[part] !== this.metadata[part],
     );
     const describe = (part: string) =>
-      `the gateway ${printable(other.id)} shares requests with this one (nats.queue ${queue}), but has other ${part}: use the same ${part} in both`;
+      withRemedy(
+        `the gateway ${printable(other.id)} shares requests with this one (nats.queue ${queue}), but has other ${part}`,
+        `use the same ${part} in both`,
+      );
     return new Map(differing.map((part) => [part, part === 'clusters' ? this.#describeDifference(other) : describe(part)]));
   }
 
-  #describeDifference({ id, metadata }: Gateway): string {
+  #describeDifference({ id, metadata }: Gateway): Problem {
     const { prefix, queue, clusters } = this.metadata;
-    return (
+    const summary =
       `the gateway ${printable(id)} also takes requests of nats.prefix ${prefix} in nats.queue ${queue}, but has joined other clusters: ` +
       `${printable(metadata['clusters'] ?? '')}; this gateway: ${clusters}. NATS sends each request to only one of the two, and a gateway without the cluster ` +
-      'replies NO_SUCH_KIND. Set another nats.prefix, or let both join the same clusters'
-    );
+      'replies NO_SUCH_KIND';
+    const advice = 'another nats.prefix, or let both join the same clusters';
+    return { message: `${summary}. Set ${advice}`, summary, remedy: `set ${advice}` };
   }
 }
 

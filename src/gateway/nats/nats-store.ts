@@ -1,6 +1,7 @@
 import { consoleLogger } from '../../common/console-logger.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { errorFor, type Problem, withRemedy } from '../../common/problem.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { formatDuration } from '../../common/units.ts';
 import { orAborted, within } from '../../common/waiting.ts';
@@ -246,7 +247,7 @@ export class NatsStore implements Persistence {
     });
     const status = await kv.status();
     const problem = bucketTtlProblem(bucket, status.ttl, ttlMs);
-    if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', problem);
+    if (problem !== undefined) throw errorFor('CONFIG_INVALID', problem);
     this.#logDurability(status);
     return kv;
   }
@@ -265,12 +266,12 @@ export class NatsStore implements Persistence {
 }
 
 /** Describes the difference between the TTL of a bucket and the configured one. Undefined if there is none. 0 = no TTL. */
-export function bucketTtlProblem(bucket: string, actualMs: number, wantedMs: number): string | undefined {
+export function bucketTtlProblem(bucket: string, actualMs: number, wantedMs: number): Problem | undefined {
   if (actualMs === wantedMs) return undefined;
   const problem = actualMs === 0 ? 'has no TTL' : `deletes state after ${formatDuration(actualMs)}`;
   const remedy =
     wantedMs === 0 ? 'create it without a TTL' : `change its TTL to ${formatDuration(wantedMs)} (nats kv edit), or use another bucket`;
-  return `NATS bucket ${bucket} ${problem}: ${remedy}`;
+  return withRemedy(`NATS bucket ${bucket} ${problem}`, remedy);
 }
 
 /** Like `create` of the library, which fails for keys that the server marked as deleted. */

@@ -189,7 +189,7 @@ export class LiveSchemas {
   }
 
   #logIgnored(): void {
-    for (const text of this.#current.ignored) limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.warn({}, text);
+    for (const { message: text } of this.#current.ignored) limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.warn({}, text);
   }
 
   #fail(problem: string): void {

@@ -59,7 +59,7 @@ const inMessage = DescriptorProtoSchema.field;
  * Parses a `.proto` file. The result is the descriptor that `buf build` creates, without reserved names and numbers. Type names are not
  * resolved yet, and the file has no name.
  *
- * @throws Error with the line, if protobufjs reports it
+ * @throws Error; see `splitLine`
  */
 export function parseProto(text: string): FileDescriptorProto {
   const { syntax, publicImports } = readSyntaxAndPublicImports(text);
@@ -88,13 +88,32 @@ export function parseProto(text: string): FileDescriptorProto {
   });
 }
 
+class ParseError extends Error {
+  readonly line: number | undefined;
+
+  constructor(message: string, line: number | undefined, options?: ErrorOptions) {
+    super(message, options);
+    this.line = line;
+  }
+}
+
+/** Returns the line of an error of `parseProto`, if it is known, and its text without the line. */
+export function splitLine(error: Error): { readonly text: string; readonly line: number | undefined } {
+  if (error instanceof ParseError) return { text: error.message, line: error.line };
+  // The parser and the tokenizer of protobufjs have the line only in the text.
+  const [, text = '', line] = /^(.*?)(?: \(line (\d+)\))?$/s.exec(error.message) ?? [];
+  return { text, line: line === undefined ? undefined : Number(line) };
+}
+
 function parse(text: string, syntax: string): protobuf.IParserResult {
   try {
     return protobuf.parse(text.replace(ANGLE_BRACKET, bracesFor), { keepCase: true, alternateCommentMode: true });
   } catch (cause) {
-    const problem = toError(cause).message.replace(/^illegal [^(]*'null'/, 'the file ends in the middle of a definition');
-    const hint = syntax === 'proto2' && problem.startsWith('illegal token') ? PROTO3_HINT : DESCRIPTOR_SET_HINT;
-    throw new Error(problem.replace(/(?= \(line \d+\)$)|$/, `. ${hint}`), { cause });
+    const { text: problem, line } = splitLine(toError(cause));
+    const isCutOff = /^illegal [^(]*'null'/;
+    const isProto3 = syntax === 'proto2' && problem.startsWith('illegal token') && !isCutOff.test(problem);
+    const explained = problem.replace(isCutOff, 'the file ends in the middle of a definition');
+    throw new ParseError(`${explained}. ${isProto3 ? PROTO3_HINT : DESCRIPTOR_SET_HINT}`, line, { cause });
   }
 }
 
@@ -117,7 +136,7 @@ function readSyntaxAndPublicImports(text: string): { readonly syntax: string; re
   for (let token = peek(); token !== null; token = peek()) {
     // Before protobufjs parses the file, because it needs minutes for long names.
     checkLength(token);
-    if (token === PROTOTYPE) throw new Error(`${prototypeProblem(PROTOTYPE)} (line ${tokens.line})`);
+    if (token === PROTOTYPE) throw new ParseError(prototypeProblem(PROTOTYPE), tokens.line);
     if (token === '"' || token === "'") readString();
     else if (next() === 'import' && peek() === 'public') {
       next();

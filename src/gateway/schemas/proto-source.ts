@@ -2,7 +2,7 @@ import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { FieldDescriptorProto_Type as FieldType, type FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { parseProto } from './proto-descriptor.ts';
+import { parseProto, splitLine } from './proto-descriptor.ts';
 import { BUILT_IN_FILES, type SchemaSource } from './schema-source.ts';
 import { resolveTypeNames, type TypeNames, typesIn } from './type-names.ts';
 
@@ -137,7 +137,7 @@ function withLocation<T>(path: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    const [, problem, line] = /^(.*?)(?: \(line (\d+)\))?$/s.exec(toError(cause).message) ?? [];
+    const { text: problem, line } = splitLine(toError(cause));
     throw new ProtogateError('CONFIG_INVALID', `${path}${line ? `:${line}` : ''}: ${problem}`, { cause });
   }
 }

@@ -9,6 +9,7 @@ import {
 } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import { type Definitions, mergeDefinitions } from './definitions.ts';
 import { definitionsOf, findDifferences } from './hosted-definitions.ts';
@@ -42,7 +43,7 @@ export class Schemas {
   /** The services of the kinds that this gateway hosts. Undefined if the module in `host` was not loaded. */
   readonly hosted: readonly DescService[] | undefined;
   /** Describes the definitions in the files of the users that are ignored, because `hosted` defines the same names differently. */
-  readonly ignored: readonly string[];
+  readonly ignored: readonly Problem[];
   /** Full or short name of a kind → the services that can define it. */
   readonly #servicesByKind = new Map<string, readonly SchemaService[]>();
   readonly #linked: Definitions['linked'];
@@ -56,9 +57,11 @@ export class Schemas {
     this.written = written;
     this.files = files;
     this.hosted = hosted;
-    this.ignored = [...differences].map(
-      ([file, names]) =>
-        `${file} defines ${names.join(', ')} differently from the module in \`host\`, so the gateway ignores these definitions: replace the file with the .proto file of the module`,
+    this.ignored = [...differences].map(([file, names]) =>
+      withRemedy(
+        `${file} defines ${names.join(', ')} differently from the module in \`host\`, so the gateway ignores these definitions`,
+        'replace the file with the .proto file of the module',
+      ),
     );
     const ignoredNames = new Set([...differences.values()].flat());
     this.#linked = new Map([

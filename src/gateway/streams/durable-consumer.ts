@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { errorFor, type Problem, prefixed, withRemedy } from '../../common/problem.ts';
 import { formatDuration } from '../../common/units.ts';
 import { CONSUMER_NOT_FOUND, jetstreamErrorCode, MESSAGE_NOT_FOUND, STREAM_NOT_FOUND } from '../nats/client/errors.ts';
 import { type ConsumerInfo, type JetStreamManager, nanos, type StreamInfo } from '../nats/client/jetstream.ts';
@@ -53,7 +54,7 @@ export async function openDurable(manager: JetStreamManager, options: DurableOpt
 /** @throws ProtogateError CONFIG_INVALID when the durable is unsuitable */
 export function checkDurable(stream: StreamInfo, consumer: ConsumerInfo, options: DurableOptions): Durable {
   const problem = problemOf(consumer, options, stream);
-  if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', `${nameOf(options)} ${problem}`);
+  if (problem !== undefined) throw errorFor('CONFIG_INVALID', prefixed(`${nameOf(options)} `, problem));
   const { ack_wait = nanos(ACK_WAIT_MS), backoff = [] } = consumer.config;
   const warnings = [...filterWarnings(stream, consumer, options), ...differencesOf(stream, consumer, options)];
   return { stream, consumer, ackWaitMs: Math.min(ack_wait, ...backoff) / 1e6, warnings };
@@ -100,11 +101,8 @@ export async function findStream(manager: JetStreamManager, stream: string): Pro
   } catch (cause) {
     if (jetstreamErrorCode(cause) !== STREAM_NOT_FOUND) throw cause;
     const command = `nats stream add ${stream} --subjects 'orders.>' --storage file --defaults`;
-    throw new ProtogateError(
-      'CONFIG_INVALID',
-      `there is no JetStream stream ${stream}: create it, for example with ${command}. If it is in another JetStream domain, set nats.jetstream.domain`,
-      { cause },
-    );
+    const remedy = `create it, for example with ${command}. If it is in another JetStream domain, set nats.jetstream.domain`;
+    throw new ProtogateError('CONFIG_INVALID', `there is no JetStream stream ${stream}`, { cause, remedy });
   }
 }
 
@@ -131,25 +129,37 @@ async function findOrCreate(manager: JetStreamManager, { stream, durable, filter
 }
 
 /** Why an existing durable cannot be used. */
-function problemOf({ config }: ConsumerInfo, { filter, maxDeliver }: DurableOptions, stream: StreamInfo): string | undefined {
-  if (config.deliver_subject !== undefined) return 'is a push consumer, but the gateway needs a pull consumer: use another durable name';
-  if (config.ack_policy !== 'explicit') return `has the ack policy ${config.ack_policy}: set it to explicit, or messages are lost`;
-  if (config.headers_only) return 'delivers only headers (headers_only): the gateway needs the bodies';
+function problemOf({ config }: ConsumerInfo, { filter, maxDeliver }: DurableOptions, stream: StreamInfo): Problem | undefined {
+  if (config.deliver_subject !== undefined)
+    return withRemedy('is a push consumer, but the gateway needs a pull consumer', 'use another durable name');
+  if (config.ack_policy !== 'explicit')
+    return withRemedy(`has the ack policy ${config.ack_policy}`, 'set it to explicit, or messages are lost');
+  if (config.headers_only) return { message: 'delivers only headers (headers_only): the gateway needs the bodies' };
   const current = filterOf(config);
   // If the durable has no filter, the stream had no other subjects when the durable was created. Now the gateway would also acknowledge
   // messages with other subjects, and a work queue would delete these messages.
   if (current !== filter && (current !== '>' || stream.config.retention === 'workqueue'))
-    return `has the filter ${current}, not ${filter}: use another durable name, or change one of the filters`;
+    return withRemedy(`has the filter ${current}, not ${filter}`, 'use another durable name, or change one of the filters');
   const { max_ack_pending = 0, max_deliver = -1, max_batch = 0, max_expires = 0 } = config;
-  if (max_ack_pending < 0) return 'has no limit for messages in flight (max_ack_pending -1): set one, or memory usage is unlimited';
+  if (max_ack_pending < 0)
+    return withRemedy('has no limit for messages in flight (max_ack_pending -1)', 'set one, or memory usage is unlimited');
   if (max_deliver > 0 && max_deliver <= maxDeliver) {
-    return `stops after ${max_deliver} deliveries (max_deliver): it must allow more than maxDeliver ${maxDeliver} of the stream, or messages are lost`;
+    return withRemedy(
+      `stops after ${max_deliver} deliveries (max_deliver)`,
+      `it must allow more than maxDeliver ${maxDeliver} of the stream, or messages are lost`,
+    );
   }
   // The server rejects larger pulls, and the library retries them silently.
   if (max_batch > 0 && max_batch < max_ack_pending)
-    return `allows ${max_batch} messages per pull (max_batch), fewer than in flight (max_ack_pending ${max_ack_pending}): make them equal`;
+    return withRemedy(
+      `allows ${max_batch} messages per pull (max_batch), fewer than in flight (max_ack_pending ${max_ack_pending})`,
+      'make them equal',
+    );
   if (max_expires > 0 && max_expires < nanos(PULL_MS))
-    return `lets a pull wait only ${formatDuration(max_expires / 1e6)} (max_expires): set it to ${formatDuration(PULL_MS)} or more`;
+    return withRemedy(
+      `lets a pull wait only ${formatDuration(max_expires / 1e6)} (max_expires)`,
+      `set it to ${formatDuration(PULL_MS)} or more`,
+    );
   return undefined;
 }
 

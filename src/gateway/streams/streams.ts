@@ -90,7 +90,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
   const { pattern, contentType, callOf } = compileRoute(route, filterOf(config), ignoreCase);
   // BAD_REQUEST can also mean that the schemas are incomplete.
   const lacksSchema = (error: ApiError): boolean =>
-    error instanceof KindNotDescribed || schemas.incomplete || findSchemaProblems([route], schemas.current, ignoreCase).length > 0;
+    error instanceof KindNotDescribed || schemas.incomplete || [...findSchemaProblems(route, schemas.current, ignoreCase)].length > 0;
   const kindIsFixed = !route.kind?.includes('$');
   let isFirst = true;
   return new StreamIngestion({

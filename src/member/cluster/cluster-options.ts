@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { nearest } from '../../common/nearest.ts';
+import { didYouMean, nearest } from '../../common/nearest.ts';
 import type { Clock } from '../actor/clock.ts';
 import type { ActorMetrics } from '../actor/metrics.ts';
 import type { Telemetry } from '../actor/telemetry.ts';
@@ -163,6 +163,6 @@ export function checkOptionNames(options: ClusterOptions): void {
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const near = ADDRESS_NAMES.includes(unknown) ? 'remote: { host, port, advertise }' : nearest(unknown, known);
-  const remedy = near === undefined ? `the options are ${known.join(', ')}` : `did you mean ${near}?`;
-  throw new ProtogateError('CONFIG_INVALID', `new Cluster: unknown option ${unknown}; ${remedy}`);
+  const hint = didYouMean(near, `the options are ${known.join(', ')}`);
+  throw new ProtogateError('CONFIG_INVALID', `new Cluster: unknown option ${unknown}${hint}`);
 }

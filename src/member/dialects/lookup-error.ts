@@ -24,10 +24,9 @@ export function lookupError(
           : `the kind ${kind} refuses the identity ${identity}`,
       );
     case 'FULL':
-      return new ProtogateError(
-        'SHED',
-        `${kind}/${identity} was not activated, because the limit of actors is reached: raise limits.activations (library: maxActivations), or add members`,
-      );
+      return new ProtogateError('SHED', `${kind}/${identity} was not activated, because the limit of actors is reached`, {
+        remedy: 'raise limits.activations (library: maxActivations), or add members',
+      });
     default:
       return new ProtogateError('UNREACHABLE', `no activation of ${kind}/${identity}: ${why}`);
   }

@@ -7,7 +7,7 @@ import { excerpt } from '../../common/excerpt.ts';
 const OWN_REFUSED = 'the peer refuses the certificate of this node';
 const PEER_REFUSED = 'the certificate of the peer is refused';
 /** Maximum length of the details of a failed call, in characters. */
-const MAX_DETAILS = 1000;
+export const MAX_DETAILS = 1000;
 /** An alert of OpenSSL that a peer sends. */
 const ALERT = /\balert [\w ]*(?:certificate|unknown ca)/;
 

@@ -14,11 +14,12 @@ import {
 } from '@grpc/grpc-js';
 import { currentOf, type PemFiles, type Renewable, renewCertificates } from '../../common/certificate.ts';
 import { ProtogateError } from '../../common/errors.ts';
+import { excerpt } from '../../common/excerpt.ts';
 import { limited } from '../../common/limited.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import { plainSocketOf } from '../../common/plain-socket.ts';
 import { CallLimits } from './call-limits.ts';
-import { explainFailure, findOwnProblem, refusedHandshake } from './certificate-problems.ts';
+import { explainFailure, findOwnProblem, MAX_DETAILS, refusedHandshake } from './certificate-problems.ts';
 import { Connections } from './connections.ts';
 import { DialCredentials } from './dial-credentials.ts';
 import { remotingService } from './remoting-service.ts';
@@ -196,7 +197,8 @@ export class GrpcTransport implements Transport {
   }
 
   #explain({ code, details }: StreamStatus): StreamStatus {
-    return { code, details: explainFailure(details, this.#tls) };
+    const explained = explainFailure(details, this.#tls);
+    return explained === details ? { code, details } : { code, details: explained, original: excerpt(details, MAX_DETAILS) };
   }
 
   #onFailedHandshake(error: Error, socket: TLSSocket): void {

@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { onceAborted, orAborted } from '../../common/waiting.ts';
 import { type ConnectResponse, EMPTY, encodeConnectRequest, type Frame, readClassicConnectResponse, readFrame } from '../wire/index.ts';
-import type { OutgoingStream, Transport } from './transport.ts';
+import type { OutgoingStream, StreamStatus, Transport } from './transport.ts';
 
 /** How long the other node may take to end the stream, in ms. */
 const END_TIMEOUT_MS = 1000;
@@ -16,7 +16,7 @@ export async function identifyClassic(
   const connection = transport.connect(address, address === self.address);
   try {
     const response = await orAborted(connection.call('Connect', EMPTY), signal);
-    if (!(response instanceof Uint8Array)) throw unreachable(address, `${response.details} (status ${response.code})`);
+    if (!(response instanceof Uint8Array)) throw unreachable(address, response);
     const { memberId, blocked } = readClassicConnectResponse(response);
     return { id: memberId || address, blocked };
   } finally {
@@ -57,15 +57,16 @@ export function identify(
         if (settled) return;
         const response = responseIn(bytes);
         settle(() => {
-          if (response === undefined) reject(unreachable(address, 'it did not reply to the handshake'));
+          if (response === undefined)
+            reject(new ProtogateError('UNREACHABLE', `no node replies at ${address}: it did not reply to the handshake`));
           else resolve({ id: response.memberId, blocked: response.blocked });
         });
         // Let the other node end the stream: C# logs an error when a stream is cancelled.
         stream.end();
         endTimer = setTimeout(disconnect, END_TIMEOUT_MS).unref();
       },
-      onEnd: ({ details, code }) => {
-        settle(() => reject(unreachable(address, `${details} (status ${code})`)));
+      onEnd: (status) => {
+        settle(() => reject(unreachable(address, status)));
         disconnect();
       },
     });
@@ -84,8 +85,8 @@ function responseIn(bytes: Uint8Array): ConnectResponse | undefined {
   return frame.kind === 'connect-response' ? frame.response : undefined;
 }
 
-function unreachable(address: string, why: string): ProtogateError {
+function unreachable(address: string, { code, details, original = details }: StreamStatus): ProtogateError {
   // grpc-js adds text to the error of the socket. Errors of OpenSSL end with a line break.
-  const error = /Last error: (?:Error: )?(.*?)\s*\. Resolution note/s.exec(why)?.[1] ?? why;
-  return new ProtogateError('UNREACHABLE', `no node replies at ${address}: ${error}`);
+  const error = /Last error: (?:Error: )?(.*?)\s*\. Resolution note/s.exec(details)?.[1] ?? `${details} (status ${code})`;
+  return new ProtogateError('UNREACHABLE', `no node replies at ${address}: ${error}`, { cause: new Error(original) });
 }

@@ -15,6 +15,8 @@ export const Status = {
 export interface StreamStatus {
   readonly code: number;
   readonly details: string;
+  /** The text of gRPC, if `details` adds an explanation to it. */
+  readonly original?: string;
 }
 
 /** Handles the events of a `Receive` stream that this node has opened. */

@@ -15,28 +15,41 @@ const memberships = [
 ] as const;
 
 function problemsOf(...entries: Omit<FederationConfig, 'timeout'>[]): string[] {
-  const found = findFederationProblems(
-    entries.map((entry) => ({ ...entry, timeout: 4500 })),
-    memberships,
-  );
-  return found.map(({ index, key, message }) => `${index} ${key} ${message}`);
+  const federation = entries.map((entry) => ({ ...entry, timeout: 4500 }));
+  return findFederationProblems({ federation, memberships }).map(({ key, message }) => `${key} ${message}`);
 }
 
 describe('the federation section is rejected if', () => {
   const order = { kind: 'Order', from: 'dotnet', to: ['go'] };
   const cases: [what: string, entries: Parameters<typeof problemsOf>, problem: RegExp][] = [
-    ['from is unknown', [{ ...order, from: 'java' }], /^0 from unknown membership java; known memberships: dotnet, go, brief,/],
-    ['to contains an unknown membership', [{ ...order, to: ['go', 'java'] }], /^0 to unknown membership java;/],
-    ['to contains from', [{ ...order, to: ['go', 'dotnet'] }], /^0 to contains dotnet/],
-    ['to contains a membership twice', [{ ...order, to: ['go', 'go'] }], /^0 to contains a membership twice$/],
-    ['the gateway is a client of the target', [{ ...order, to: ['called'] }], /^0 to called cannot get Order.*role is client/],
-    ['the target stores identities', [{ ...order, from: 'go', to: ['stored'] }], /^0 to stored cannot get Order.*lookup is storage/],
-    ['two entries offer the same name', [order, { ...order, from: 'brief' }], /^1 kind Order is already offered in go/],
-    ['`as` is the name of another entry', [order, { ...order, kind: 'Stock', as: 'Order' }], /^1 as Order is already offered in go/],
+    [
+      'from is unknown',
+      [{ ...order, from: 'java' }],
+      /^federation\[0\]\.from unknown membership java; known memberships: dotnet, go, brief,/,
+    ],
+    ['to contains an unknown membership', [{ ...order, to: ['go', 'java'] }], /^federation\[0\]\.to unknown membership java;/],
+    ['to contains from', [{ ...order, to: ['go', 'dotnet'] }], /^federation\[0\]\.to contains dotnet/],
+    ['to contains a membership twice', [{ ...order, to: ['go', 'go'] }], /^federation\[0\]\.to contains a membership twice$/],
+    [
+      'the gateway is a client of the target',
+      [{ ...order, to: ['called'] }],
+      /^federation\[0\]\.to called cannot get Order.*role is client/,
+    ],
+    [
+      'the target stores identities',
+      [{ ...order, from: 'go', to: ['stored'] }],
+      /^federation\[0\]\.to stored cannot get Order.*lookup is storage/,
+    ],
+    ['two entries offer the same name', [order, { ...order, from: 'brief' }], /^federation\[1\]\.kind Order is already offered in go/],
+    [
+      '`as` is the name of another entry',
+      [order, { ...order, kind: 'Stock', as: 'Order' }],
+      /^federation\[1\]\.as Order is already offered in go/,
+    ],
     [
       'Go members could end together with the gateway',
       [{ ...order, to: ['brief'] }],
-      /^0 to memberships\[\]\.memberTtl of brief must be at least 10s/,
+      /^federation\[0\]\.to memberships\[\]\.memberTtl of brief must be at least 10s/,
     ],
   ];
   for (const [what, entries, problem] of cases) {
@@ -49,8 +62,8 @@ describe('the federation section is rejected if', () => {
 
   it('an entry shares a kind that its membership gets from another cluster', () => {
     assert.deepEqual(problemsOf(order, { ...order, from: 'go', to: ['dotnet'] }), [
-      '0 from another entry already offers Order from go to dotnet: keep one of them, or choose another name with as',
-      '1 from another entry already offers Order from dotnet to go: keep one of them, or choose another name with as',
+      'federation[0].from another entry already offers Order from go to dotnet: keep one of them, or choose another name with as',
+      'federation[1].from another entry already offers Order from dotnet to go: keep one of them, or choose another name with as',
     ]);
     assert.equal(problemsOf(order, { ...order, as: 'Purchase', from: 'go', to: ['brief'] }).length, 2);
   });

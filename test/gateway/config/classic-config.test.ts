@@ -63,7 +63,7 @@ describe('the configuration of a Kotlin membership', () => {
 describe('two methods with the same argument type', () => {
   test('are found', () => {
     const schemas = Schemas.load([protos]);
-    assert.ok(findSharedArgument(schemas.findService('Counter'))?.startsWith(SHARED));
+    assert.ok(findSharedArgument(schemas.findService('Counter'))?.message.startsWith(SHARED));
     assert.equal(findSharedArgument(schemas.findService('Hello')), undefined);
     assert.equal(findSharedArgument(undefined), undefined);
   });

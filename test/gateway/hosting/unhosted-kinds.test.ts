@@ -17,7 +17,8 @@ function unhosted(part: object, { joined = true, incomplete = false, dotnet = ['
   const schemas = { current: { findService }, incomplete } as unknown as LiveSchemas;
   const config = { access: [], routes: [], streams: [], federation: [], ...part } as unknown as GatewayConfig;
   const kinds = new UnhostedKinds(config, memberships, schemas);
-  return [...new Set(memberships.filter(({ cluster }) => cluster.joined).flatMap((membership) => kinds.in(membership)))];
+  const problems = memberships.filter(({ cluster }) => cluster.joined).flatMap((membership) => kinds.in(membership));
+  return [...new Set(problems.map(({ message }) => message))];
 }
 
 it('a kind that nobody knows is described with the most similar one', () => {

@@ -203,7 +203,7 @@ describe('a body template', () => {
 
   it('is compared with the message type', () => {
     const problemOf = (body: unknown, ignoreCase = false): string | undefined =>
-      findSchemaProblems([{ subject: 'a', kind: 'K', identity: 'i', type: 'shop.Order', body }], schemas, ignoreCase)[0]?.message;
+      [...findSchemaProblems({ subject: 'a', kind: 'K', identity: 'i', type: 'shop.Order', body }, schemas, ignoreCase)][0]?.message;
     for (const body of [
       {
         id: '$json.a',

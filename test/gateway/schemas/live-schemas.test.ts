@@ -141,7 +141,7 @@ describe('changed schemas', () => {
       writeFileSync(file, old);
       await eventually(() => hosting.counts.taken === 1, PATIENT);
       const isIgnored = /counter\.proto defines hello\.Counter differently/;
-      assert.match(hosting.current.ignored.join(), isIgnored);
+      assert.match(hosting.current.ignored.map(({ message }) => message).join(), isIgnored);
       assert.ok(logger.lines.some(({ level, message }) => level === 'warn' && isIgnored.test(message)));
       assert.equal(hosting.current.serviceFor('Counter')?.methods[0]?.name, 'Increment');
       // The user removes the service as the log says.

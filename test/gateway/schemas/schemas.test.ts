@@ -281,7 +281,7 @@ describe('schemas', () => {
     assert.deepEqual([fieldOf('hello.Add'), fieldOf('hello.HelloRequest'), methodsOf('Hello')], ['delta', 'own', ['Own']]);
     assert.deepEqual([...schemas.typesLinkedWith('hello.Counter')].sort(), ['hello.Add', 'hello.Empty', 'hello.Total']);
     assert.equal(schemas.ignored.length, 1);
-    assert.match(schemas.ignored[0]!, /old\.proto defines hello\.Counter, hello\.Add differently from the module in `host`/);
+    assert.match(schemas.ignored[0]!.message, /old\.proto defines hello\.Counter, hello\.Add differently from the module in `host`/);
   });
 
   it('does not describe a hosted kind by a service without a package, although its name in a Go cluster is the same', () => {

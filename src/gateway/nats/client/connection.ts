@@ -126,7 +126,7 @@ export class NatsConnection {
     const server = this.#socket?.getServer();
     const { addresses, lastError } = this.#dialer;
     if (server === undefined)
-      return { ready: false, detail: `not connected to ${addresses.join(', ')}${lastError === undefined ? '' : `: ${lastError}`}` };
+      return { ready: false, detail: `not connected to ${addresses.join(', ')}${lastError === undefined ? '' : `: ${lastError.message}`}` };
     if (!this.#confirmed) return { ready: false, detail: `subscribing at ${server}` };
     if (this.#liveness?.isAlive === false)
       return { ready: false, detail: `${server} does not reply: it is frozen, or the network drops packets` };
@@ -134,6 +134,11 @@ export class NatsConnection {
     if (refused.length > 0)
       return { ready: false, detail: `${server} refuses the subscription to ${refused.join(', ')}: add the permission to the NATS user` };
     return { ready: true, detail: `connected to ${server}` };
+  }
+
+  /** The configured servers, and why the last attempt to connect has failed. */
+  get attempts(): { readonly addresses: readonly string[]; readonly lastError: Error | undefined } {
+    return this.#dialer;
   }
 
   /** Number of messages that were dropped: see `PublishResult`. */
@@ -359,7 +364,7 @@ export class NatsConnection {
     void socket.closed().then(() => reports.stop());
     for await (const { type, data, permissionContext } of reports as AsyncIterable<Status>) {
       if (type === 'error') {
-        this.#limited('error', String(data))?.error({ ...permissionContext }, `NATS reports ${data}`);
+        this.#limited('error', String(data))?.error({ ...permissionContext, code: data }, `NATS reports ${data}`);
         if (permissionContext?.operation === 'publish') this.#refusalListeners.emit(permissionContext.subject);
       } else if (type === 'update') this.#dialer.discovered = socket.info?.connect_urls ?? [];
       else if (type === 'ldm') {

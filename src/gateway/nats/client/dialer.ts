@@ -27,7 +27,7 @@ export class Dialer {
   /** Other servers of the NATS cluster, reported by the last server. */
   discovered: readonly string[] = [];
   /** Why the last attempt failed. */
-  lastError: string | undefined;
+  lastError: Error | undefined;
 
   /** @throws ProtogateError CONFIG_INVALID for an invalid url */
   constructor(options: DialerOptions) {
@@ -53,10 +53,10 @@ export class Dialer {
         return socket;
       } catch (thrown) {
         // Log only the message, because TLS errors contain the whole certificate.
-        this.lastError = toError(thrown).message;
+        this.lastError = toError(thrown);
         limited(this.#options.logger, `nats dial ${this.#options.name}`, server)?.warn(
           { server },
-          `cannot connect to NATS: ${this.lastError}; retrying`,
+          `cannot connect to NATS: ${this.lastError.message}; retrying`,
         );
       }
     }

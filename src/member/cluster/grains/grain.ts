@@ -1,6 +1,6 @@
 import type { DescService, Message } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../../common/errors.ts';
-import { nearest } from '../../../common/nearest.ts';
+import { didYouMean, nearest } from '../../../common/nearest.ts';
 import { isThenable } from '../../../common/thenable.ts';
 import {
   type Context,
@@ -111,9 +111,8 @@ function reentrantMethods({ methods, typeName }: DescService, reentrant: boolean
   if (typeof reentrant === 'boolean') return new Set(reentrant ? known : []);
   const unknown = reentrant.find((name) => !known.includes(name));
   if (unknown === undefined) return new Set(reentrant);
-  const near = nearest(unknown, known);
-  const remedy = near === undefined ? `the methods are ${known.join(', ')}` : `did you mean ${near}?`;
-  throw new ProtogateError('CONFIG_INVALID', `reentrant: ${typeName} has no method ${unknown}; ${remedy}`);
+  const hint = didYouMean(nearest(unknown, known), `the methods are ${known.join(', ')}`);
+  throw new ProtogateError('CONFIG_INVALID', `reentrant: ${typeName} has no method ${unknown}${hint}`);
 }
 
 type GrainClass<Args extends unknown[]> = Pick<

@@ -14,7 +14,9 @@ const USE_ONE_AGENT = 'set provider.consul.url to the address of one agent, the 
 export async function requireOneAgent(agent: ConsulAgent, signal: AbortSignal): Promise<void> {
   const nodeNames = await agent.nodeNames(signal);
   if (nodeNames.length > 1)
-    throw new ProtogateError('CONFIG_INVALID', `${agent.url} leads to several Consul agents (${nodeNames.join(', ')}): ${USE_ONE_AGENT}`);
+    throw new ProtogateError('CONFIG_INVALID', `${agent.url} leads to several Consul agents (${nodeNames.join(', ')})`, {
+      remedy: USE_ONE_AGENT,
+    });
 }
 
 /**
@@ -35,8 +37,8 @@ export async function requireAccess(
   ];
   if (missing.length === 0) return;
   const token = agent.hasToken ? 'the ACL token' : 'set memberships[].provider.consul.token. It';
-  const text = `Consul at ${agent.url} hides members from this process: ${token} needs ${missing.join(' and ')}`;
-  throw new ProtogateError('PROVIDER_FAILED', text, { retryable: false });
+  const remedy = `${token} needs ${missing.join(' and ')}`;
+  throw new ProtogateError('PROVIDER_FAILED', `Consul at ${agent.url} hides members from this process`, { retryable: false, remedy });
 }
 
 /** Returns an error text if the URL no longer leads to the agent with our registration. */

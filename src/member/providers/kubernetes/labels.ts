@@ -25,9 +25,10 @@ export function clusterNameProblem(cluster: string): string | undefined {
 /** @throws CONFIG_INVALID if the members cannot learn of a kind */
 export function checkKinds(kinds: readonly string[], { kubernetes }: ClusterDialect): void {
   for (const kind of kinds) {
-    if (kind.includes(KIND_SEPARATOR)) throw invalid(`the kind ${kind} cannot be announced on Kubernetes: use a name without a semicolon`);
+    if (kind.includes(KIND_SEPARATOR))
+      throw invalid(`the kind ${kind} cannot be announced on Kubernetes`, 'use a name without a semicolon');
     if (kubernetes.hasKindLabels && needsLabel(kind) && !fitsLabel(KIND_LABEL + kind))
-      throw invalid(`the kind ${kind} cannot be announced to Go members on Kubernetes: use a name of at most 58 ${LABEL_RULE}`);
+      throw invalid(`the kind ${kind} cannot be announced to Go members on Kubernetes`, `use a name of at most 58 ${LABEL_RULE}`);
   }
 }
 
@@ -35,8 +36,8 @@ export function checkKinds(kinds: readonly string[], { kubernetes }: ClusterDial
 export function checkHost(host: string, { name, ip }: Pod, { kubernetes }: ClusterDialect): void {
   if (host === ip || (kubernetes.hasHostLabels && fitsLabel(host) && isIP(host) === 0 && host !== 'localhost')) return;
   throw invalid(
-    `this member advertises ${host}, but the members connect to ${ip}, the address of pod ${name}: ` +
-      'set memberships[].advertise (library: remote.advertise) to the IP address of the pod, which the manifests pass as POD_IP',
+    `this member advertises ${host}, but the members connect to ${ip}, the address of pod ${name}`,
+    'set memberships[].advertise (library: remote.advertise) to the IP address of the pod, which the manifests pass as POD_IP',
   );
 }
 
@@ -108,6 +109,6 @@ function needsLabel(kind: string): boolean {
   return !kind.startsWith('$');
 }
 
-function invalid(message: string): ProtogateError {
-  return new ProtogateError('CONFIG_INVALID', message);
+function invalid(summary: string, remedy: string): ProtogateError {
+  return new ProtogateError('CONFIG_INVALID', summary, { remedy });
 }

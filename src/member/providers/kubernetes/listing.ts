@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
+import { type Problem, withRemedy } from '../../../common/problem.ts';
 import type { Member } from '../../cluster/members/member.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { clusterIn, dialectIn, hostIn, kindsIn, memberIdIn, portIn } from './labels.ts';
@@ -12,10 +13,8 @@ export interface PodMember {
 }
 
 /** A fault of one pod. */
-export interface PodProblem {
+export interface PodProblem extends Problem {
   readonly pod: Pod;
-  /** The cause, then a colon, then the remedy. */
-  readonly text: string;
 }
 
 /** What the pods of a cluster mean for its members. */
@@ -62,7 +61,9 @@ export function checkDialect(cluster: string, { members, foreign }: Listing): vo
   const first = foreign.find(({ pod }) => pod.isRunning);
   if (first === undefined || members.length > 0) return;
   const cause = `the members of ${cluster} use the dialect ${dialectIn(first.pod)?.name} (pod ${first.pod.name})`;
-  throw new ProtogateError('CONFIG_INVALID', `${cause}: change memberships[].dialect, or choose a different memberships[].cluster`);
+  throw new ProtogateError('CONFIG_INVALID', cause, {
+    remedy: 'change memberships[].dialect, or choose a different memberships[].cluster',
+  });
 }
 
 /** Says that a cluster has no other member, and names the clusters that exist. A wrong name leads to an empty cluster, not to an error. */
@@ -76,16 +77,17 @@ export async function describeEmptyCluster(api: PodApi, cluster: string, signal?
 function incompletePod(pod: Pod, fault: string, { kubernetes }: ClusterDialect): PodProblem {
   const effect = kubernetes.stopsAtIncompletePod ? 'C# members see no changes of their member list' : 'it is not a member';
   const remedy = 'delete the pod, and remove the labels cluster.proto.actor/… from its template';
-  return { pod, text: `pod ${pod.name} has incomplete labels of cluster ${clusterIn(pod)} (${fault}), so ${effect}: ${remedy}` };
+  return { pod, ...withRemedy(`pod ${pod.name} has incomplete labels of cluster ${clusterIn(pod)} (${fault}), so ${effect}`, remedy) };
 }
 
 function foreignPod(pod: Pod, theirs: ClusterDialect, ours: ClusterDialect): PodProblem {
   const cause = `pod ${pod.name} is a member of ${clusterIn(pod)} with the dialect ${theirs.name}, not ${ours.name}`;
   const effect = 'C# and Go members cannot call each other, and Go pods can stop the member lists of C# members';
-  return { pod, text: `${cause}. ${effect}: use one cluster name per language` };
+  return { pod, ...withRemedy(`${cause}. ${effect}`, 'use one cluster name per language') };
 }
 
 function strandedPod(pod: Pod): PodProblem {
   const cause = `node ${pod.lostNode} of pod ${pod.name} does not respond, and its member stays in the cluster until the pod is deleted`;
-  return { pod, text: `${cause}: if the node has stopped, run kubectl delete pod ${pod.name} --namespace ${pod.namespace} --force` };
+  const remedy = `if the node has stopped, run kubectl delete pod ${pod.name} --namespace ${pod.namespace} --force`;
+  return { pod, ...withRemedy(cause, remedy) };
 }

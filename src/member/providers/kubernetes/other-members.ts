@@ -1,4 +1,4 @@
-import { ProtogateError } from '../../../common/errors.ts';
+import { errorFor } from '../../../common/problem.ts';
 import { handshake } from '../../cluster/liveness/probe.ts';
 import { addressOf, listedIdOf, type Member } from '../../cluster/members/member.ts';
 import type { ProviderContext } from '../../cluster/members/provider.ts';
@@ -66,8 +66,8 @@ export class OtherMembers {
     this.#handshakes?.update(listing.members.filter(({ pod }) => hasSecondId(pod, dialect)));
     this.#findReturned();
     const problems = [...listing.incomplete, ...listing.foreign, ...listing.stranded];
-    for (const { pod, text } of problems) if (!this.#loggedProblems.has(text)) logger.error({ pod: pod.name }, text);
-    this.#loggedProblems = new Set(problems.map(({ text }) => text));
+    for (const { pod, message } of problems) if (!this.#loggedProblems.has(message)) logger.error({ pod: pod.name }, message);
+    this.#loggedProblems = new Set(problems.map(({ message }) => message));
   }
 
   /**
@@ -78,7 +78,7 @@ export class OtherMembers {
     const { members, incomplete, foreign } = this.#listing;
     const blocking = incomplete[0] ?? foreign.find(({ pod }) => pod.annotations === undefined);
     if (blocking !== undefined && members.length > 0 && this.#deps.dialect.kubernetes.stopsAtIncompletePod)
-      throw new ProtogateError('PROVIDER_FAILED', blocking.text);
+      throw errorFor('PROVIDER_FAILED', blocking);
     await this.#handshakes?.settled();
     // A member on a lost node can stay listed for hours. It must not prevent each new gateway from joining, but it may also still run.
     const running = await reachable(this.#resolve(members.filter(({ pod }) => pod.lostNode !== undefined)), CONNECT_MS);

@@ -101,7 +101,7 @@ export class OwnPod {
 export function checkNamespace({ namespace, ownNamespace }: PodEnvironment): void {
   if (namespace === ownNamespace) return;
   const cause = `a member must run in the namespace of its cluster, ${namespace}, but this pod runs in ${ownNamespace}`;
-  throw new ProtogateError('CONFIG_INVALID', `${cause}: run it in ${namespace}, or use the role client`);
+  throw new ProtogateError('CONFIG_INVALID', cause, { remedy: `run it in ${namespace}, or use the role client` });
 }
 
 /**
@@ -109,16 +109,17 @@ export function checkNamespace({ namespace, ownNamespace }: PodEnvironment): voi
  * @throws CONFIG_INVALID; PROVIDER_FAILED if the pod has no IP address yet
  */
 export async function checkOwnPod(pod: Pod, self: Pick<Member, 'host' | 'port'>, dialect: ClusterDialect): Promise<void> {
-  if (pod.ip === undefined) throw new ProtogateError('PROVIDER_FAILED', `pod ${pod.name} has no IP address yet: wait until it runs`);
+  if (pod.ip === undefined)
+    throw new ProtogateError('PROVIDER_FAILED', `pod ${pod.name} has no IP address yet`, { remedy: 'wait until it runs' });
   checkHost(self.host, pod, dialect);
   // With a host name, nothing else shows that this is our pod. The labels of a different pod may belong to a running member.
   if (self.host !== pod.ip && !isLocalAddress(pod.ip)) {
     const cause = `this process does not run in pod ${pod.name}, because it does not have the address ${pod.ip}`;
-    throw new ProtogateError('CONFIG_INVALID', `${cause}: set the variable POD_NAME from metadata.name`);
+    throw new ProtogateError('CONFIG_INVALID', cause, { remedy: 'set the variable POD_NAME from metadata.name' });
   }
   const port = portIn(pod);
   // Our labels would replace those of the other process, and its cluster would evict it.
   if (port === undefined || port === self.port || (await reachable([{ host: pod.ip, port }], CONNECT_MS)).length === 0) return;
   const cause = `pod ${pod.name} already announces a member of ${clusterIn(pod)} on port ${port}, and ${ONE_MEMBER_PER_POD}`;
-  throw new ProtogateError('CONFIG_INVALID', `${cause}: use the role client, or a separate pod (docs/kubernetes.md)`);
+  throw new ProtogateError('CONFIG_INVALID', cause, { remedy: 'use the role client, or a separate pod (docs/kubernetes.md)' });
 }

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { excerpt } from '../../../common/excerpt.ts';
+import { type Problem, withRemedy } from '../../../common/problem.ts';
 import { withTimeLimit } from '../../../common/waiting.ts';
 import type { KubernetesSettings } from './options.ts';
 import { type Pod, type PodJson, PREFIX, readPod } from './pod.ts';
@@ -40,10 +41,10 @@ export class KubernetesFailure extends ProtogateError {
   /** HTTP status. 0 without a response. */
   readonly statusCode: number;
 
-  constructor(statusCode: number, message: string) {
+  constructor(statusCode: number, { message, summary = message, remedy }: Problem) {
     // 401: the next attempt reads the token again. 409: the pod has changed since it was read. 410: the version of a watch is too old.
     const retryable = statusCode < 400 || statusCode >= 500 || [401, 408, 409, 410, 429].includes(statusCode);
-    super(statusCode === 422 ? 'CONFIG_INVALID' : 'PROVIDER_FAILED', message, { retryable });
+    super(statusCode === 422 ? 'CONFIG_INVALID' : 'PROVIDER_FAILED', summary, { retryable, remedy });
     this.statusCode = statusCode;
   }
 }
@@ -145,19 +146,21 @@ export class PodApi {
     });
   }
 
-  #explain(verb: Verb, statusCode: number, message: string): string {
+  #explain(verb: Verb, statusCode: number, message: string): Problem {
     const { url, namespace, pod } = this.environment;
     // An admission webhook also refuses with 403, but with its own text.
     const user = statusCode === 403 ? /User "(.*?)" cannot /.exec(message)?.[1] : undefined;
     if (user !== undefined) {
       const role = verb === 'patch' ? 'protogate-member' : 'protogate-client or protogate-member';
       const account = user.replace(/^system:serviceaccount:(.*):/, 'service account $1/');
-      return `${account} cannot ${verb} pods in namespace ${namespace}: bind it to a Role that has the verb ${verb} for pods, such as ${role} (docs/kubernetes.md)`;
+      const remedy = `bind it to a Role that has the verb ${verb} for pods, such as ${role} (docs/kubernetes.md)`;
+      return withRemedy(`${account} cannot ${verb} pods in namespace ${namespace}`, remedy);
     }
-    if (statusCode === 401) return `the API server at ${url} does not accept the service account token: check that this pod still exists`;
+    if (statusCode === 401)
+      return withRemedy(`the API server at ${url} does not accept the service account token`, 'check that this pod still exists');
     if (statusCode === 404 && (verb === 'get' || verb === 'patch'))
-      return `pod ${pod} does not exist in namespace ${namespace}: set the variable POD_NAME from metadata.name`;
-    return `cannot ${verb} pods at ${url}: ${statusCode === 0 ? message : `status ${statusCode}, ${message}`}`;
+      return withRemedy(`pod ${pod} does not exist in namespace ${namespace}`, 'set the variable POD_NAME from metadata.name');
+    return { message: `cannot ${verb} pods at ${url}: ${statusCode === 0 ? message : `status ${statusCode}, ${message}`}` };
   }
 }
 

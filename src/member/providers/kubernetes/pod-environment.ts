@@ -41,7 +41,7 @@ export async function readPodEnvironment(settings: KubernetesSettings): Promise<
         }),
     };
   } catch (error) {
-    throw new ProtogateError('CONFIG_INVALID', `${problemOf(error)}: set automountServiceAccountToken to true in the pod`);
+    throw new ProtogateError('CONFIG_INVALID', problemOf(error), { remedy: 'set automountServiceAccountToken to true in the pod' });
   }
 }
 
@@ -56,6 +56,6 @@ function readApiUrl(text: string): string {
 function urlInPod(): string {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
   if (host) return `https://${isIPv6(host) ? `[${host}]` : host}:${port || 443}`;
-  const text = 'provider.kubernetes works only in a Kubernetes pod, and KUBERNETES_SERVICE_HOST is not set: run this command in a pod';
-  throw new ProtogateError('CONFIG_INVALID', text);
+  const text = 'provider.kubernetes works only in a Kubernetes pod, and KUBERNETES_SERVICE_HOST is not set';
+  throw new ProtogateError('CONFIG_INVALID', text, { remedy: 'run this command in a pod' });
 }
