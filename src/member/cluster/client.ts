@@ -1,20 +1,17 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
-import type { Logger } from '../../common/logger.ts';
-import { pause } from '../../common/waiting.ts';
-import type { ActorSystem } from '../actor/actor-system.ts';
+import { orAborted, pause } from '../../common/waiting.ts';
 import type { PID } from '../actor/pid.ts';
-import type { ActivationFinder, ClusterDialect, LookupName, LookupResult, PeekResult } from '../dialects/index.ts';
-import type { Remote } from '../remote/remote.ts';
+import type { ActivationFinder, ClusterDialect, LookupName } from '../dialects/index.ts';
 import { MemberPings } from './liveness/member-pings.ts';
 import { handshake, memberReplies } from './liveness/probe.ts';
 import { logUnreachable } from './liveness/reachability.ts';
 import { SilentMembers } from './liveness/silent-members.ts';
 import { addressOf, type Member } from './members/member.ts';
-import type { MemberList } from './members/member-list.ts';
 import { pick } from './members/pick.ts';
 import type { ClusterTopology } from './members/topology.ts';
 import { factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
+import type { Role, RoleDeps } from './role.ts';
 
 /** Number of members that are asked at the same time. In most clusters, these are all. */
 const MAX_ASKED = 20;
@@ -25,14 +22,8 @@ const MIN_FAILURES = 3;
 /** Pause before the members are asked for their lookup again, in ms. */
 const RETRY_MS = 1000;
 
-export interface ClientDeps {
-  readonly system: ActorSystem;
-  readonly remote: Remote;
+export interface ClientDeps extends RoleDeps {
   readonly dialect: ClusterDialect;
-  readonly members: MemberList;
-  readonly logger: Logger;
-  readonly random: () => number;
-  readonly pingIntervalMs: number;
 }
 
 /** Published on the event stream when a client can call actors, or cannot call them yet. */
@@ -45,11 +36,21 @@ export class ClientChanged {}
  * It uses the identity lookup of the members. Until it knows this lookup, it locates no actors, because a request for another lookup could
  * activate an actor a second time (cluster.md §4.4).
  */
-export class Client implements ActivationFinder {
-  readonly silentMembers: SilentMembers;
+export class Client implements Role {
+  readonly name = 'client';
   readonly #deps: ClientDeps;
+  readonly #silentMembers: SilentMembers;
   readonly #pings: MemberPings;
+  /** Used while the lookup is unknown. */
+  readonly #noFinder: ActivationFinder = {
+    find: async () => ({ status: 'UNAVAILABLE', ...(this.#problem && { why: this.#problem }) }),
+    peek: async () => ({ status: 'UNKNOWN' }),
+    ownerOf: () => undefined,
+    staysAt: () => false,
+    addressLost: () => {},
+  };
   #finder: ActivationFinder | undefined;
+  /** Undefined until a member has replied. */
   #lookup: LookupName | undefined;
   #problem: string | undefined = 'the cluster has no members yet';
   /** Ids of the members that have replied with their lookup. */
@@ -57,60 +58,49 @@ export class Client implements ActivationFinder {
   /** Attempts in a row that found no lookup. */
   #failures = 0;
   #asking = new AbortController();
+  /** Resolves when the members of the current list have replied, or none of them did. */
   #asked: Promise<void> = Promise.resolve();
 
   constructor(deps: ClientDeps) {
     const { system, remote, dialect, members, logger, random } = deps;
     this.#deps = deps;
     logUnreachable(deps, () => 'calls to it fail');
-    this.silentMembers = new SilentMembers({ remote, random, logger });
-    const { silentMembers } = this;
-    this.#pings = new MemberPings({ system, remote, members, silentMembers, dialect, intervalMs: deps.pingIntervalMs });
+    const silentMembers = new SilentMembers({ remote, random, logger });
+    this.#silentMembers = silentMembers;
+    this.#pings = new MemberPings({ system, remote, members, silentMembers, dialect, intervalMs: deps.gossipIntervalMs });
   }
 
-  /** The lookup of the members. Undefined until a member has replied. */
-  get lookup(): LookupName | undefined {
-    return this.#lookup;
+  get lookup(): LookupName {
+    return this.#lookup ?? this.#deps.dialect.defaultLookup;
   }
 
-  /** Why no actor of the cluster can be called. Undefined if calls are possible. */
+  get finder(): ActivationFinder {
+    return this.#finder ?? this.#noFinder;
+  }
+
+  get isReady(): boolean {
+    return this.#problem === undefined;
+  }
+
   get problem(): string | undefined {
     return this.#problem;
+  }
+
+  get silentMembers(): readonly string[] {
+    return this.#silentMembers.addresses;
   }
 
   start(): void {
     this.#pings.start();
   }
 
-  /** Resolves when the members of the current list have replied, or none of them did. */
-  get asked(): Promise<void> {
-    return this.#asked;
-  }
-
-  find(identity: string, kind: string, lost?: PID): Promise<LookupResult> {
-    return (
-      this.#finder?.find(identity, kind, lost) ?? Promise.resolve({ status: 'UNAVAILABLE', ...(this.#problem && { why: this.#problem }) })
-    );
-  }
-
-  async peek(identity: string, kind: string): Promise<PeekResult> {
-    return this.#finder?.peek(identity, kind) ?? { status: 'UNKNOWN' };
-  }
-
-  ownerOf(identity: string, kind: string): string | undefined {
-    return this.#finder?.ownerOf(identity, kind);
-  }
-
-  staysAt(address: string, identity: string, kind: string): boolean {
-    return this.#finder?.staysAt(address, identity, kind) ?? false;
-  }
-
-  addressLost(address: string): void {
-    this.#finder?.addressLost(address);
+  async register(signal: AbortSignal | undefined): Promise<void> {
+    await this.#deps.registration.watch(signal);
+    await orAborted(this.#asked, signal);
   }
 
   topologyChanged({ members }: ClusterTopology): void {
-    this.silentMembers.retain((address) => this.#deps.members.byAddress(address) !== undefined);
+    this.#silentMembers.retain((address) => this.#deps.members.byAddress(address) !== undefined);
     this.#asking.abort();
     this.#asking = new AbortController();
     if (!members.some(({ id }) => this.#witnesses.has(id))) {
@@ -121,6 +111,10 @@ export class Client implements ActivationFinder {
     }
     // After a restart, the members can use another lookup. A member from before the restart may have replied for the others.
     if (members.length > 0) this.#asked = this.#askMembers(this.#asking.signal);
+  }
+
+  leave(): void {
+    this.close();
   }
 
   close(): void {

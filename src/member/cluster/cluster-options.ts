@@ -1,3 +1,4 @@
+import { anotherCopy } from '../../common/copies.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { didYouMean, nearest } from '../../common/nearest.ts';
@@ -165,4 +166,14 @@ export function checkOptionNames(options: ClusterOptions): void {
   const near = ADDRESS_NAMES.includes(unknown) ? 'remote: { host, port, advertise }' : nearest(unknown, known);
   const hint = didYouMean(near, `the options are ${known.join(', ')}`);
   throw new ProtogateError('CONFIG_INVALID', `new Cluster: unknown option ${unknown}${hint}`);
+}
+
+/** Warns if the kinds may use another copy of protogate. @throws CONFIG_INVALID if a client has kinds */
+export function checkKinds({ cluster, kinds }: ClusterOptions, isClient: boolean, logger: Logger): void {
+  if (kinds === undefined) return;
+  const copy = anotherCopy();
+  if (copy !== undefined)
+    logger.warn({ copy }, `${copy} is a second copy of protogate in this process: actors that use it ignore the messages of this cluster`);
+  if (isClient && kinds.length > 0)
+    throw new ProtogateError('CONFIG_INVALID', `${cluster}: a client hosts no kinds: remove kinds, or role: client`);
 }

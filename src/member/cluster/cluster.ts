@@ -1,9 +1,8 @@
 import type { Message } from '@bufbuild/protobuf';
 import { consoleLogger } from '../../common/console-logger.ts';
-import { anotherCopy } from '../../common/copies.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { keepRunning, orAborted } from '../../common/waiting.ts';
+import { keepRunning } from '../../common/waiting.ts';
 import { ActorSystem } from '../actor/actor-system.ts';
 import { systemClock } from '../actor/clock.ts';
 import type { Headers } from '../actor/envelope.ts';
@@ -12,8 +11,6 @@ import type { RootContext } from '../actor/root-context.ts';
 import { type Dialect, dialects, isClusterDialect, type LookupName, type PeekResult } from '../dialects/index.ts';
 import { BlockedByPeer, PeerBlockedItself } from '../remote/events.ts';
 import { Remote } from '../remote/remote.ts';
-import { PARTS } from './activations/actor-parts.ts';
-import { keepActive } from './activations/always-active.ts';
 import type { Persistence } from './activations/persistence.ts';
 import type { GetResult } from './calls/actor-calls.ts';
 import type { GrainCall } from './calls/grain-message.ts';
@@ -21,20 +18,20 @@ import { PidCache } from './calls/pid-cache.ts';
 import { replaceRefusedReplies } from './calls/refused-replies.ts';
 import { type ClusterRequestOptions, ClusterRequests } from './calls/request.ts';
 import { Client } from './client.ts';
-import { type ClusterOptions, checkOptionNames } from './cluster-options.ts';
+import { type ClusterOptions, checkKinds, checkOptionNames } from './cluster-options.ts';
 import { Broadcast } from './gossip/broadcast.ts';
 import type { MemberNews } from './gossip/gossip.ts';
 import { Hosting } from './hosting.ts';
 import { checkAdvertisedAddress } from './liveness/advertised-address.ts';
 import { MemberConnections } from './liveness/member-connections.ts';
-import { hasActor } from './liveness/probe.ts';
-import { untilQuiet } from './members/linger.ts';
-import { addressOf, hostAndPortOf, type Member, newClientId } from './members/member.ts';
+import { addressOf, type Member, newClientId } from './members/member.ts';
 import { MemberList } from './members/member-list.ts';
 import { Registration } from './members/registration.ts';
 import { Suspension } from './members/suspension.ts';
 import type { ClusterTopology } from './members/topology.ts';
+import { peek } from './placement/peek.ts';
 import { PubSub } from './pub-sub/pub-sub.ts';
+import type { Role } from './role.ts';
 
 type Stage = 'new' | 'joined' | 'leaving' | 'left';
 
@@ -54,17 +51,13 @@ export class Cluster {
   readonly #connections: MemberConnections;
   readonly #cache: PidCache;
   readonly #requests: ClusterRequests;
-  /** Undefined for a client. */
-  readonly #hosting: Hosting | undefined;
-  /** Undefined for a member. */
-  readonly #client: Client | undefined;
+  readonly #role: Role;
   /** Undefined if the dialect has no pub-sub. */
   readonly #pubSub: PubSub | undefined;
   /** Undefined if the nodes do not form a cluster themselves (Kotlin). */
   readonly #broadcast: Broadcast | undefined;
   readonly #suspension: Suspension;
-  #registration: Registration | undefined;
-  #endKeepActive = (): void => {};
+  readonly #registration: Registration;
   /** True while `join` registers this member. */
   #isRegistering = false;
   #stage: Stage = 'new';
@@ -81,24 +74,18 @@ export class Cluster {
     this.name = options.cluster;
     this.store = options.store;
     this.#logger = options.logger ?? consoleLogger();
-    const copy = anotherCopy();
-    if (copy !== undefined && options.kinds !== undefined)
-      this.#logger.warn(
-        { copy },
-        `${copy} is a second copy of protogate in this process: actors that use it ignore the messages of this cluster`,
-      );
-    const { timeoutHint } = dialect;
     const isClient = isClusterDialect(dialect) && options.role === 'client';
+    checkKinds(options, isClient, this.#logger);
     this.system = new ActorSystem({
       logger: this.#logger,
-      timeoutHint,
+      timeoutHint: dialect.timeoutHint,
       nodeClock: systemClock,
       ...(options.clock && { clock: options.clock }),
       ...(isClient && { id: newClientId() }),
       ...(options.metrics && { metrics: options.metrics }),
     });
     this.root = options.telemetry?.root(this.system.root) ?? this.system.root;
-    this.#suspension = new Suspension(this.system, async () => this.#registration?.check());
+    this.#suspension = new Suspension(this.system, () => this.#registration.check());
     this.remote = new Remote(this.system, {
       ...options.remote,
       peers: dialect.envelope,
@@ -132,9 +119,9 @@ export class Cluster {
       cache: this.#cache,
       find: async (identity, kind, lost) => {
         await this.#suspension.over();
-        return this.#finder.find(identity, kind, lost);
+        return this.#role.finder.find(identity, kind, lost);
       },
-      findHere: (identity, kind) => this.#hosting?.findHere(identity, kind),
+      findHere: (identity, kind) => this.#role.finder.findHere?.(identity, kind),
       hasEnded: (isRetry) => this.#stage === 'left' || (isRetry && this.#eviction !== undefined),
       onMissing: (activation) => this.#broadcast?.activationMissing(activation),
     });
@@ -146,6 +133,13 @@ export class Cluster {
     this.system.eventStream.subscribe(PeerBlockedItself, ({ memberId }) => this.#members.departBlocked(memberId));
     const { random = Math.random, gossipIntervalMs = 300 } = options;
     const parts = { system: this.system, remote: this.remote, members: this.#members, logger: this.#logger, random };
+    const evict = (reason: string) => this.#evict(reason);
+    this.#registration = new Registration({
+      ...parts,
+      ...{ dialect, cluster: this.name, provider: options.provider, onSelfLost: evict },
+      standingOf: (member) => this.#role.coordination?.gossip.standingOf(member) ?? 'mutual',
+      onDelayed: (reason) => options.onDelayed?.(reason),
+    });
     if (isClusterDialect(dialect)) {
       this.#pubSub = new PubSub({ ...parts, dialect, store: options.subscriberStore, cluster: this });
       this.#broadcast = new Broadcast({
@@ -153,29 +147,18 @@ export class Cluster {
         dialect,
         onActivationStopped: (activation) => {
           this.#cache.removePid(activation.pid);
-          this.#hosting?.activationStopped(activation);
+          this.#role.activationStopped?.(activation);
         },
       });
-      if (isClient) {
-        if (options.kinds?.length)
-          throw new ProtogateError('CONFIG_INVALID', `${this.name}: a client hosts no kinds: remove kinds, or role: client`);
-        this.#client = new Client({ ...parts, dialect, pingIntervalMs: gossipIntervalMs });
-        return;
-      }
     }
-    this.#hosting = new Hosting({
-      ...parts,
-      dialect,
-      options,
-      gossipIntervalMs,
-      cache: this.#cache,
-      pubSub: this.#pubSub,
-      broadcast: this.#broadcast,
-      init: ({ identity, kind, self }) => ({ identity, kind, self, cluster: this, [PARTS]: undefined }),
-      suspension: this.#suspension,
-      onExcluded: (reason) => this.#evict(reason),
-      onUnreachable: (reason) => void this.#onUnreachable(reason),
-    });
+    const roleDeps = { ...parts, registration: this.#registration, gossipIntervalMs };
+    this.#role = isClient
+      ? new Client({ ...roleDeps, dialect })
+      : new Hosting({
+          ...roleDeps,
+          ...{ cluster: this, dialect, options, evict, connections: this.#connections, cache: this.#cache },
+          ...{ pubSub: this.#pubSub, broadcast: this.#broadcast, suspension: this.#suspension },
+        });
   }
 
   /**
@@ -187,7 +170,7 @@ export class Cluster {
   }
 
   get role(): 'member' | 'client' {
-    return this.#client === undefined ? 'member' : 'client';
+    return this.#role.name;
   }
 
   get memberId(): string {
@@ -201,7 +184,7 @@ export class Cluster {
 
   /** The identity lookup in use. It is final when `join` has resolved. A client always uses the lookup of the members. */
   get lookup(): LookupName {
-    return this.#finder.lookup ?? this.dialect.defaultLookup;
+    return this.#role.lookup;
   }
 
   get topology(): ClusterTopology {
@@ -214,12 +197,12 @@ export class Cluster {
 
   /** Addresses of members that have not replied for some seconds. They are frozen or disconnected, and calls to them fail. */
   get silentMembers(): readonly string[] {
-    return (this.#hosting?.coordination ?? this.#client)?.silentMembers.addresses ?? [];
+    return this.#role.silentMembers;
   }
 
   /** What gossip tells about a member. Undefined for a client, and if the nodes do not gossip (Kotlin). */
   newsOf(memberId: string): MemberNews | undefined {
-    return this.#hosting?.coordination?.gossip.newsOf(memberId);
+    return this.#role.coordination?.gossip.newsOf(memberId);
   }
 
   /**
@@ -232,8 +215,7 @@ export class Cluster {
 
   /** True while this process can call actors: it has a member list, and was not evicted. For a client, a member has replied too. */
   get joined(): boolean {
-    if (this.#stage !== 'joined' || this.#eviction !== undefined) return false;
-    return this.#client === undefined ? this.#registration?.isComplete === true : this.#client.problem === undefined;
+    return this.#stage === 'joined' && this.#eviction === undefined && this.#role.isReady;
   }
 
   /**
@@ -248,12 +230,12 @@ export class Cluster {
   /** Why this process cannot call actors yet. Undefined if nothing is wrong, or if it has joined. */
   get delay(): string | undefined {
     if (this.joined) return undefined;
-    return this.#registration?.delay ?? (this.#isRegistering ? undefined : this.#client?.problem);
+    return this.#registration.delay ?? (this.#isRegistering ? undefined : this.#role.problem);
   }
 
   /** Why this member is not listed and hosts no actors, and what to do. It can call actors. Undefined if nothing is wrong. */
   get obstacle(): string | undefined {
-    return this.#registration?.obstacle;
+    return this.#registration.obstacle;
   }
 
   get pidCacheSize(): number {
@@ -293,9 +275,10 @@ export class Cluster {
       await this.listen();
       this.#throwIfLeaving();
       this.#pubSub?.start();
-      this.#hosting?.start();
-      this.#client?.start();
-      await this.#register(signal);
+      this.#role.start();
+      this.#isRegistering = true;
+      this.#suspension.start();
+      await this.#role.register(signal);
       this.#isRegistering = false;
       this.#throwIfLeaving();
       if (this.#eviction !== undefined) throw this.#eviction;
@@ -303,9 +286,7 @@ export class Cluster {
       await this.leave();
       throw error;
     }
-    this.#endKeepActive = keepActive(this, this.#options.kinds ?? []);
-    if (this.#client === undefined)
-      this.#logger.info({ memberId: this.memberId, address: this.address, members: this.members.length }, 'joined the cluster');
+    this.#role.joined?.();
   }
 
   /**
@@ -320,7 +301,7 @@ export class Cluster {
 
   /** Returns the location of a virtual actor if it is cached or the actor runs on this member. Sends no request and activates nothing. */
   known(identity: string, kind: string): PID | undefined {
-    return this.#cache.get(identity, kind) ?? this.#hosting?.activations.find(identity, kind);
+    return this.#cache.get(identity, kind) ?? this.#role.activations?.find(identity, kind);
   }
 
   /**
@@ -328,23 +309,14 @@ export class Cluster {
    * actor (docs/http.md). In a cluster of Go members, it is then the last known location, and the actor may have stopped since.
    * @throws only the signal's reason
    */
-  async peek(identity: string, kind: string, signal?: AbortSignal): Promise<PeekResult> {
-    const found = await keepRunning(this.#finder.peek(identity, kind));
-    const cached = this.#cache.get(identity, kind);
-    if (found.status !== 'UNKNOWN' || cached === undefined) return found;
-    // The code of the actor might log the question, or fail.
-    if (this.dialect.envelope.passesTouchToActors) return { status: 'OK', pid: cached };
-    // The actor may have stopped since it was called, and members do not tell clients about this.
-    const isActive = await keepRunning(hasActor(cached, this.system, signal));
-    if (isActive === undefined) return { status: 'UNKNOWN' };
-    if (isActive) return { status: 'OK', pid: cached };
-    this.#cache.removePid(cached);
-    return found;
+  peek(identity: string, kind: string, signal?: AbortSignal): Promise<PeekResult> {
+    const { system, dialect } = this;
+    return keepRunning(peek({ system, dialect, finder: this.#role.finder, cache: this.#cache }, identity, kind, signal));
   }
 
   /** The address of the member that is responsible for an identity. Undefined if the members do not compute this (lookup `storage`). */
   ownerOf(identity: string, kind: string): string | undefined {
-    return this.#finder.ownerOf(identity, kind);
+    return this.#role.finder.ownerOf(identity, kind);
   }
 
   /**
@@ -354,7 +326,7 @@ export class Cluster {
    * @throws STOPPED when this member leaves; BAD_REQUEST if the nodes do not gossip (Kotlin); the signal's reason
    */
   async consensus(signal?: AbortSignal): Promise<ClusterTopology> {
-    return keepRunning(required(this.#hosting?.coordination, 'gossip').consensus.wait(signal));
+    return keepRunning(required(this.#role.coordination, 'gossip').consensus.wait(signal));
   }
 
   /**
@@ -409,7 +381,7 @@ export class Cluster {
    * process leaves too. Idempotent, never rejects.
    */
   stopActivations(): Promise<void> {
-    return this.#hosting?.stopActivations() ?? Promise.resolve();
+    return this.#role.stopActivations?.() ?? Promise.resolve();
   }
 
   /**
@@ -430,74 +402,22 @@ export class Cluster {
 
   async #leave(): Promise<void> {
     this.#stage = 'leaving';
-    this.#endKeepActive();
     this.#pubSub?.close();
-    this.#client?.close();
-    this.#registration?.abort(new ProtogateError('STOPPED', 'this member left before it was listed'));
-    this.#hosting?.coordination?.consensus.close();
-    // Stop the activations before the announcement, because after it other members activate the same identities.
-    await this.stopActivations();
-    if (this.#registration !== undefined && this.#hosting !== undefined) {
-      await Promise.all([this.#hosting.leave(this.#isAlone), this.#registration.deregister()]);
-      await untilQuiet(() => this.remote.stats.framesReceived, this.dialect.lingerMs, this.#isAlone);
-    }
-    await this.#registration?.close();
+    this.#registration.abort(new ProtogateError('STOPPED', 'this member left before it was listed'));
+    await this.#role.leave();
+    await this.#registration.close();
     this.#suspension.close();
     this.#connections.close();
-    this.#hosting?.close();
+    this.#role.close();
     await this.remote.shutdown();
     await this.system.shutdown();
     this.#stage = 'left';
   }
 
-  /** Whether nobody needs a reply from this member any more: all other members have left, and all clients have disconnected. */
-  readonly #isAlone = (): boolean => {
-    const isGone = (id: string) => id === this.memberId || this.#members.hasDeparted(id);
-    return this.members.every(({ id }) => isGone(id)) && this.remote.connectedIds.every(isGone);
-  };
-
-  async #register(signal: AbortSignal | undefined): Promise<void> {
-    const self: Member = { id: this.memberId, ...hostAndPortOf(this.address), kinds: this.#hosting?.activations.kinds ?? [] };
-    const provider = this.#options.provider({
-      dialect: this.dialect,
-      logger: this.#logger,
-      identify: (address, abort, member) =>
-        member === undefined
-          ? this.remote.identify(address, abort)
-          : this.remote.identifyAs(address, { memberId: member.id, address: addressOf(member) }, abort),
-      standingOf: (member) => this.#hosting?.coordination?.gossip.standingOf(member) ?? 'mutual',
-      hasDeparted: (memberId) => this.#members.hasDeparted(memberId),
-    });
-    this.#registration = new Registration({
-      provider,
-      system: this.system,
-      members: this.#members,
-      onDelayed: (reason) => this.#options.onDelayed?.(reason),
-    });
-    this.#isRegistering = true;
-    const start = { cluster: this.name, self, onSelfLost: (reason: string) => this.#evict(reason) };
-    this.#suspension.start();
-    if (this.#client !== undefined) {
-      await this.#registration.watch(start, signal);
-      await orAborted(this.#client.asked, signal);
-      return;
-    }
-    const examine = async (others: readonly Member[], abort?: AbortSignal) => {
-      await this.#options.checkMembers?.(others, abort);
-      this.#connections.expect(others);
-      await this.#hosting?.checkMembers(others, abort);
-    };
-    await this.#registration.register({ ...start, examine }, signal);
-  }
-
-  get #finder(): Client | Hosting {
-    return this.#client ?? (this.#hosting as Hosting);
-  }
-
   #onTopology(topology: ClusterTopology): void {
     this.#connections.topologyChanged(topology);
-    this.#finder.topologyChanged(topology);
-    this.#cache.retain((pid, identity, kind) => this.#finder.staysAt(pid.address, identity, kind));
+    this.#role.topologyChanged(topology);
+    this.#cache.retain((pid, identity, kind) => this.#role.finder.staysAt(pid.address, identity, kind));
     this.#logger.info(
       { members: topology.members.length, joined: topology.joined.map(addressOf), left: topology.left.map(addressOf) },
       'topology changed',
@@ -507,28 +427,17 @@ export class Cluster {
 
   /** The process at an address is lost or unreachable. */
   #onAddressLost(address: string, reason: string): void {
-    this.#finder.addressLost(address);
+    this.#role.finder.addressLost(address);
     // This member was removed from the list, but its own actors still reply.
     if (address !== this.address) this.#requests.addressLost(address, reason);
-  }
-
-  /** This member and another one cannot connect to each other. */
-  async #onUnreachable(reason: string): Promise<void> {
-    const { topology } = this;
-    // The other one may have crashed, and the new list may already lack it. The check is repeated later.
-    if ((await this.#registration?.isReliable()) === false || topology !== this.topology) return;
-    this.#evict(reason);
-    // Leave now, because the registration still exists and would prevent new activations on other members. In all other cases of eviction,
-    // the registration is already lost.
-    void this.leave();
   }
 
   #evict(reason: string): void {
     if (this.#eviction !== undefined || this.#stage !== 'joined') return;
     this.#eviction = new ProtogateError('STOPPED', `this member was evicted: ${reason}; join again with a new Cluster`);
     this.#logger.error({ memberId: this.memberId, reason }, 'this member was evicted: it has to leave and join again with a new id');
-    this.#hosting?.abort();
-    if (this.#isRegistering) this.#registration?.abort(this.#eviction);
+    this.#role.evicted?.();
+    if (this.#isRegistering) this.#registration.abort(this.#eviction);
     else this.#options.onEvicted?.(reason);
   }
 }

@@ -1,51 +1,37 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Logger } from '../../common/logger.ts';
-import type { ActorSystem } from '../actor/actor-system.ts';
-import type { PID } from '../actor/pid.ts';
-import {
-  type Activation,
-  type ActivationFinder,
-  type Dialect,
-  isClusterDialect,
-  type LookupName,
-  type LookupResult,
-  type PeekResult,
-} from '../dialects/index.ts';
-import type { Remote } from '../remote/remote.ts';
+import { type Activation, type Dialect, type IdentityLookup, isClusterDialect, type LookupName } from '../dialects/index.ts';
 import { Activations } from './activations/activations.ts';
+import { PARTS } from './activations/actor-parts.ts';
+import { keepActive } from './activations/always-active.ts';
 import { hostedKinds } from './activations/hosted-kinds.ts';
-import type { ClusterInit } from './activations/kind.ts';
 import type { PidCache } from './calls/pid-cache.ts';
+import type { Cluster } from './cluster.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { Broadcast } from './gossip/broadcast.ts';
 import { Coordination } from './gossip/coordination.ts';
+import type { MemberConnections } from './liveness/member-connections.ts';
+import { untilQuiet } from './members/linger.ts';
 import type { Member } from './members/member.ts';
-import type { MemberList } from './members/member-list.ts';
 import type { Suspension } from './members/suspension.ts';
 import type { ClusterTopology } from './members/topology.ts';
 import { LookupChoice } from './placement/lookup-choice.ts';
 import type { PubSub } from './pub-sub/pub-sub.ts';
+import type { Role, RoleDeps } from './role.ts';
 
-export interface HostingDeps {
-  readonly system: ActorSystem;
-  readonly remote: Remote;
+export interface HostingDeps extends RoleDeps {
+  /** For the activations. */
+  readonly cluster: Cluster;
   readonly dialect: Dialect;
-  readonly members: MemberList;
+  readonly connections: MemberConnections;
   readonly cache: PidCache;
-  readonly logger: Logger;
-  readonly random: () => number;
-  readonly gossipIntervalMs: number;
   readonly options: ClusterOptions;
   /** Undefined if the dialect has no topics. */
   readonly pubSub: PubSub | undefined;
   /** Undefined if the nodes do not form a cluster themselves (Kotlin). */
   readonly broadcast: Broadcast | undefined;
-  readonly init: (activation: Omit<ClusterInit, 'cluster'>) => ClusterInit;
   readonly suspension: Suspension;
-  /** Called when this member must not continue, because the other members excluded it or use another lookup. */
-  readonly onExcluded: (reason: string) => void;
-  /** See `ReachabilityDeps`. */
-  readonly onUnreachable: (reason: string) => void;
+  /** Called when this member must not continue: the other members have excluded it, use another lookup, or cannot reach it. */
+  readonly evict: (reason: string) => void;
 }
 
 /** How long activations may take to handle their pending messages when this member leaves, in ms. */
@@ -54,18 +40,20 @@ const DRAIN_MS = 3000;
 const RETRY_MS = 1000;
 
 /** The parts that only a member has, and not a client: activations, the identity lookup and gossip. */
-export class Hosting implements ActivationFinder {
+export class Hosting implements Role {
+  readonly name = 'member';
   readonly activations: Activations;
   /** Undefined if the nodes do not form a cluster themselves. */
   readonly coordination: Coordination | undefined;
   readonly #deps: HostingDeps;
   readonly #lookup: LookupChoice;
+  #endKeepActive = (): void => {};
   #stopping: Promise<void> | undefined;
   #isClosed = false;
 
   /** @throws CONFIG_INVALID if two kinds have the same name, or for a lookup that the dialect does not have */
   constructor(deps: HostingDeps) {
-    const { system, remote, dialect, members, cache, logger, options, pubSub, broadcast } = deps;
+    const { cluster, system, remote, dialect, members, cache, logger, options, pubSub, broadcast } = deps;
     this.#deps = deps;
     const { idleTimeoutMs = 900_000, maxActivations = 100_000, memberStrategy = 'round-robin' } = options;
     const kinds = hostedKinds({
@@ -80,7 +68,7 @@ export class Hosting implements ActivationFinder {
       ...{ system, kinds, idleTimeoutMs, maxActivations },
       telemetry: options.telemetry,
       isMember: deps.suspension.isMember,
-      init: deps.init,
+      init: ({ identity, kind, self }) => ({ identity, kind, self, cluster, [PARTS]: undefined }),
       onStopped: (activation) => {
         cache.removePid(activation.pid);
         broadcast?.activationStopped(activation);
@@ -93,8 +81,8 @@ export class Hosting implements ActivationFinder {
         gossipIntervalMs: deps.gossipIntervalMs,
         actorCount: () => this.activations.counts(),
         needsAll: () => dialect.lookups[this.lookup]?.needsAll === true,
-        onBlocked: deps.onExcluded,
-        onUnreachable: deps.onUnreachable,
+        onBlocked: deps.evict,
+        onUnreachable: (reason) => void this.#onUnreachable(reason),
       });
     const { coordination } = this;
     this.#lookup = new LookupChoice({
@@ -121,90 +109,113 @@ export class Hosting implements ActivationFinder {
     return this.#lookup.name;
   }
 
+  get finder(): IdentityLookup {
+    return this.#lookup.current;
+  }
+
+  get isReady(): boolean {
+    return this.#deps.registration.isComplete;
+  }
+
+  get silentMembers(): readonly string[] {
+    return this.coordination?.silentMembers.addresses ?? [];
+  }
+
   start(): void {
     this.coordination?.start();
   }
 
-  /** Call it before the other members can see this one. @throws the errors of `Reachability.checkMembers` and of `LookupChoice.agree` */
-  async checkMembers(others: readonly Member[], signal?: AbortSignal): Promise<void> {
-    if (this.coordination === undefined) return;
-    await this.coordination.checkMembers(others, signal);
-    await this.#lookup.agree(others, signal);
-    this.coordination.gossip.expect(others);
+  register(signal: AbortSignal | undefined): Promise<void> {
+    return this.#deps.registration.register(this.activations.kinds, (others, abort) => this.#examine(others, abort), signal);
   }
 
-  find(identity: string, kind: string, lost?: PID): Promise<LookupResult> {
-    return this.#lookup.current.find(identity, kind, lost);
-  }
-
-  findHere(identity: string, kind: string): PID | undefined {
-    return this.#lookup.current.findHere?.(identity, kind);
-  }
-
-  peek(identity: string, kind: string): Promise<PeekResult> {
-    return this.#lookup.current.peek(identity, kind);
-  }
-
-  ownerOf(identity: string, kind: string): string | undefined {
-    return this.#lookup.current.ownerOf(identity, kind);
-  }
-
-  staysAt(address: string, identity: string, kind: string): boolean {
-    return this.#lookup.current.staysAt(address, identity, kind);
-  }
-
-  addressLost(address: string): void {
-    this.#lookup.current.addressLost(address);
+  joined(): void {
+    const { cluster, logger, members, options, system } = this.#deps;
+    this.#endKeepActive = keepActive(cluster, options.kinds ?? []);
+    logger.info({ memberId: system.id, address: system.address, members: members.members.length }, 'joined the cluster');
   }
 
   topologyChanged(topology: ClusterTopology): void {
     this.coordination?.topologyChanged(topology);
-    this.#lookup.current.topologyChanged(topology);
+    this.finder.topologyChanged(topology);
     const { address } = this.#deps.system;
-    void this.activations.retain((identity, kind) => this.staysAt(address, identity, kind));
+    void this.activations.retain((identity, kind) => this.finder.staysAt(address, identity, kind));
     void this.#compareLookups(topology);
   }
 
-  /** A member has reported that an activation has stopped. */
   activationStopped(activation: Activation): void {
-    this.#lookup.current.ended(activation);
+    this.finder.ended(activation);
   }
 
-  /** See `Cluster.stopActivations`. */
   stopActivations(): Promise<void> {
     if (this.#stopping === undefined) {
-      this.#lookup.current.refuseActivations();
+      this.finder.refuseActivations();
       this.#stopping = this.activations.retain(() => false, DRAIN_MS);
     }
     return this.#stopping;
   }
 
   /** Stops at once. Other members now activate the same identities, so pending messages must not be handled here too. */
-  abort(): void {
-    this.#lookup.current.close();
+  evicted(): void {
+    this.finder.close();
     this.activations.stopAll();
   }
 
-  /** Activates nothing any more, and announces that this member leaves. @param isAlone see `Gossip.leave` */
-  async leave(isAlone: () => boolean): Promise<void> {
-    this.#lookup.current.close();
-    await this.coordination?.gossip.leave(isAlone);
+  async leave(): Promise<void> {
+    const { dialect, registration, remote } = this.#deps;
+    this.#endKeepActive();
+    this.coordination?.consensus.close();
+    // Stop the activations before the announcement, because after it other members activate the same identities.
+    await this.stopActivations();
+    if (!registration.hasStarted) return;
+    this.finder.close();
+    await Promise.all([this.coordination?.gossip.leave(this.#isAlone), registration.deregister()]);
+    await untilQuiet(() => remote.stats.framesReceived, dialect.lingerMs, this.#isAlone);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#lookup.current.close();
+    this.finder.close();
     this.coordination?.close();
     this.activations.close();
   }
 
+  /** Whether nobody needs a reply from this member any more: all other members have left, and all clients have disconnected. */
+  readonly #isAlone = (): boolean => {
+    const { members, remote, system } = this.#deps;
+    const isGone = (id: string) => id === system.id || members.hasDeparted(id);
+    return members.members.every(({ id }) => isGone(id)) && remote.connectedIds.every(isGone);
+  };
+
+  /** See `ProviderStart.examine`. @throws the errors of `ClusterOptions.checkMembers`, `Reachability.checkMembers` and `LookupChoice.agree` */
+  async #examine(others: readonly Member[], signal: AbortSignal | undefined): Promise<void> {
+    await this.#deps.options.checkMembers?.(others, signal);
+    this.#deps.connections.expect(others);
+    if (this.coordination === undefined) return;
+    await this.coordination.checkMembers(others, signal);
+    await this.#lookup.agree(others, signal);
+    this.coordination.gossip.expect(others);
+  }
+
+  /** This member and another one cannot connect to each other. */
+  async #onUnreachable(reason: string): Promise<void> {
+    const { cluster, evict, members, registration } = this.#deps;
+    const { topology } = members;
+    // The other one may have crashed, and the new list may already lack it. The check is repeated later.
+    if (!(await registration.isReliable()) || topology !== members.topology) return;
+    evict(reason);
+    // Leave now, because the registration still exists and would prevent new activations on other members. In all other cases of eviction,
+    // the registration is already lost.
+    void cluster.leave();
+  }
+
   /** Repeats the comparison until a member replies or the members change. */
   async #compareLookups(topology: ClusterTopology): Promise<void> {
-    const { members, onExcluded } = this.#deps;
+    const { members, evict } = this.#deps;
     while (members.topology === topology && !this.#isClosed) {
       try {
         const theirs = await this.#lookup.findMismatch(topology);
-        if (theirs !== undefined) onExcluded(`the other members use the identity lookup ${theirs}, not ${this.lookup}`);
+        if (theirs !== undefined) evict(`the other members use the identity lookup ${theirs}, not ${this.lookup}`);
         return;
       } catch {
         await sleep(RETRY_MS, undefined, { ref: false });

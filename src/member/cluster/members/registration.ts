@@ -1,30 +1,46 @@
 import { ProtogateError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
 import { type Deferred, deferred, orAborted } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
-import type { Member } from './member.ts';
+import type { Dialect } from '../../dialects/index.ts';
+import type { Remote } from '../../remote/remote.ts';
+import { addressOf, hostAndPortOf, type Member } from './member.ts';
 import type { MemberList } from './member-list.ts';
-import type { ClientStart, ClusterProvider, ProviderStart } from './provider.ts';
+import type { ClientStart, ClusterProvider, ProviderFactory, ProviderStart, Standing } from './provider.ts';
 import { ClusterTopology } from './topology.ts';
 
 export interface RegistrationDeps {
-  readonly provider: ClusterProvider;
+  /** Name of the cluster. */
+  readonly cluster: string;
+  readonly provider: ProviderFactory;
   readonly system: ActorSystem;
+  readonly remote: Remote;
+  readonly dialect: Dialect;
   readonly members: MemberList;
+  readonly logger: Logger;
+  /** See `ProviderContext`. */
+  readonly standingOf: (member: Member) => Standing;
+  /** See `ClientStart`. */
+  readonly onSelfLost: (reason: string) => void;
   /** Called each time the provider has to try again. */
   readonly onDelayed: (reason: string) => void;
 }
 
-type Events = 'onMembers' | 'onRetry';
-
 /** The registration of this member with its cluster provider, which also reports the members. A client only gets the members. */
 export class Registration {
   readonly #deps: RegistrationDeps;
+  /** Undefined until `register` or `watch` is called. */
+  #provider: ClusterProvider | undefined;
   #delay: string | undefined;
   #obstacle: string | undefined;
   #completed: Deferred | undefined;
 
   constructor(deps: RegistrationDeps) {
     this.#deps = deps;
+  }
+
+  get hasStarted(): boolean {
+    return this.#provider !== undefined;
   }
 
   /** Why the provider has to try again. */
@@ -47,21 +63,22 @@ export class Registration {
    * Registers this member and waits until the registration is complete.
    * @throws the error of the provider, the reason given to `abort`, or the signal's reason
    */
-  async register(start: Omit<ProviderStart, Events>, signal: AbortSignal | undefined): Promise<void> {
+  async register(kinds: readonly string[], examine: Required<ProviderStart>['examine'], signal: AbortSignal | undefined): Promise<void> {
+    const provider = this.#createProvider();
     this.#completed = deferred();
     const registered = orAborted(this.#completed.promise, signal);
     // `registered` may reject while `startMember` is still pending.
     registered.catch(() => {});
-    await this.#deps.provider.startMember(this.#withEvents(start), signal);
+    await provider.startMember({ examine, ...this.#startOf(kinds) }, signal);
     await registered;
   }
 
   /** Gets the members without a registration. @throws CONFIG_INVALID if the provider has no clients; the error of the provider */
-  async watch(start: Omit<ClientStart, Events>, signal: AbortSignal | undefined): Promise<void> {
-    const { provider } = this.#deps;
+  async watch(signal: AbortSignal | undefined): Promise<void> {
+    const provider = this.#createProvider();
     if (provider.startClient === undefined)
       throw new ProtogateError('CONFIG_INVALID', 'this cluster provider has no startClient: implement it, or remove role: client');
-    await provider.startClient(this.#withEvents(start), signal);
+    await provider.startClient(this.#startOf([]), signal);
   }
 
   /** Ends `register` if it still waits. */
@@ -72,25 +89,41 @@ export class Registration {
   /** See `ClusterProvider.isReliable`. Reads the list first, because a watch does not show that its server is frozen. */
   async isReliable(): Promise<boolean> {
     await this.check().catch(() => {});
-    return this.#deps.provider.isReliable ?? true;
+    return this.#provider?.isReliable ?? true;
   }
 
   /** See `ClusterProvider.checkRegistration`. */
   async check(): Promise<void> {
-    await this.#deps.provider.checkRegistration?.();
+    await this.#provider?.checkRegistration?.();
   }
 
-  deregister(): Promise<void> {
-    return this.#deps.provider.deregister();
+  async deregister(): Promise<void> {
+    await this.#provider?.deregister();
   }
 
-  close(): Promise<void> {
-    return this.#deps.provider.close();
+  async close(): Promise<void> {
+    await this.#provider?.close();
   }
 
-  #withEvents<T extends object>(start: T): T & Required<Pick<ClientStart, Events>> {
+  #createProvider(): ClusterProvider {
+    const { provider, dialect, logger, remote, members, standingOf } = this.#deps;
+    this.#provider = provider({
+      ...{ dialect, logger, standingOf },
+      identify: (address, abort, member) =>
+        member === undefined
+          ? remote.identify(address, abort)
+          : remote.identifyAs(address, { memberId: member.id, address: addressOf(member) }, abort),
+      hasDeparted: (memberId) => members.hasDeparted(memberId),
+    });
+    return this.#provider;
+  }
+
+  #startOf(kinds: readonly string[]): ClientStart {
+    const { cluster, system, onSelfLost } = this.#deps;
     return {
-      ...start,
+      cluster,
+      self: { id: system.id, ...hostAndPortOf(system.address), kinds },
+      onSelfLost,
       onMembers: (members, obstacle) => this.#onMembers(members, obstacle),
       onRetry: (reason) => {
         this.#delay = reason;
