@@ -51,7 +51,7 @@ export function mergeDefinitions(sources: readonly SchemaSource[]): Definitions 
         if (!earlier) definedIn.set(name, { origin, signature });
         return !earlier;
       };
-    const isStable = (message: string): boolean => !message.startsWith('google.protobuf.') || STABLE_BUILT_INS.has(message);
+    const isStable = (type: string): boolean => !type.startsWith('google.protobuf.') || STABLE_BUILT_INS.has(type);
     // The services of a file share one set: a file can have very many of them.
     const common = new Map<ReadonlySet<string>, ReadonlySet<string>>();
     for (const service of file.service) {
