@@ -7,4 +7,5 @@ export {
   type PublishResult,
 } from './gateway/nats/client/connection.ts';
 export type { NatsCredentials, NatsTarget, NatsTls } from './gateway/nats/client/dial-options.ts';
+export type { Headers as NatsHeaders, Message as NatsMessage } from './gateway/nats/client/message.ts';
 export { type Durability, NatsStore, type NatsStoreOptions } from './gateway/nats/nats-store.ts';

@@ -2,7 +2,7 @@
 // @generated from file hello.proto (package hello, syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Add, HelloRequest, HelloResponse, SleepRequest, Total } from "./hello_pb.ts";
 import { AddSchema, EmptySchema, HelloRequestSchema, HelloResponseSchema, SleepRequestSchema, TotalSchema } from "./hello_pb.ts";
 

@@ -2,11 +2,12 @@
 // @generated from file hello.proto (package hello, syntax proto3)
 /* eslint-disable */
 
-import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
-import { Grain, GrainClient, grainMethod } from "protogate";
+import { grainMethod } from "protogate/generated";
 import type { Add, AddSchema, Empty, EmptySchema, HelloRequest, HelloRequestSchema, HelloResponse, HelloResponseSchema, SleepRequest, SleepRequestSchema, Total, TotalSchema } from "./hello_pb.ts";
 import { Counter, Failing, Hello, Slow } from "./hello_pb.ts";
 import { AddCodec, EmptyCodec, HelloRequestCodec, HelloResponseCodec, SleepRequestCodec, TotalCodec } from "./hello_codec.ts";
+import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
+import { Grain, GrainClient } from "protogate";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 
 /**

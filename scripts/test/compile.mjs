@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
 import { root } from '../tools.mjs';
 
-const ENTRIES = ['src/index.ts', 'src/nats.ts', 'src/cli/main.ts', 'src/kit/testkit/index.ts'];
+const ENTRIES = ['src/index.ts', 'src/generated.ts', 'src/nats.ts', 'src/cli/main.ts', 'src/kit/testkit/index.ts'];
 
 /** Packages in CommonJS expect these names. */
 const COMMON_JS = `

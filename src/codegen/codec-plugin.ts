@@ -89,7 +89,7 @@ function isUnwrapped({ fieldKind, message, oneof, parent }: Field): boolean {
 
 function printCodec(f: GeneratedFile, file: File, message: Message): void {
   const schema = f.importSchema(message);
-  const codec = f.import('ProtobufCodec', 'protogate');
+  const codec = f.import('ProtobufCodec', 'protogate/generated');
   f.print(f.jsDoc(`Copies and encodes ${message.typeName}.`));
   f.print(
     f.export('const', codecName(f, message)),
@@ -156,7 +156,7 @@ interface FieldCode {
 
 function printable(f: GeneratedFile, file: File, field: Field): FieldCode {
   const { number, localName: name } = field;
-  const wire = f.import('wire', 'protogate');
+  const wire = f.import('wire', 'protogate/generated');
   const codec = isUnwrapped(field)
     ? [wire, `.${field.message?.name}`]
     : field.message !== undefined

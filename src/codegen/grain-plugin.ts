@@ -69,7 +69,7 @@ function printMethods(f: GeneratedFile, file: File, service: Service): void {
     const codecs = [importCodec(f, file, method.input), ', ', importCodec(f, file, method.output)];
     f.print(
       `  ${method.localName}: `,
-      f.import('grainMethod', 'protogate'),
+      f.import('grainMethod', 'protogate/generated'),
       '(',
       f.importSchema(service),
       `.method.${method.localName}, `,

@@ -13,7 +13,8 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { isWrapperDesc } from '@bufbuild/protobuf/wkt';
-import { type ProtobufCodec, ProtogateError } from '../../src/index.ts';
+import type { ProtobufCodec } from '../../src/generated.ts';
+import { ProtogateError } from '../../src/index.ts';
 import { MessageReader, varintSize, Writer } from '../../src/member/wire/index.ts';
 import { ExplicitCodec, ImplicitCodec } from './gen/edition_codec.ts';
 import { ExplicitSchema, ImplicitSchema } from './gen/edition_pb.ts';

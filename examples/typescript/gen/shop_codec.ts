@@ -2,7 +2,7 @@
 // @generated from file shop.proto (package shop, syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Content, Item, Level, Order, OrderList, Reservation, Sale } from "./shop_pb.ts";
 import { ContentSchema, ItemSchema, LevelSchema, OrderListSchema, OrderSchema, ReservationSchema, SaleSchema } from "./shop_pb.ts";
 import { EmptySchema } from "@bufbuild/protobuf/wkt";

@@ -2,11 +2,12 @@
 // @generated from file shop.proto (package shop, syntax proto3)
 /* eslint-disable */
 
-import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
-import { Grain, GrainClient, grainMethod } from "protogate";
+import { grainMethod } from "protogate/generated";
 import type { Content, ContentSchema, Item, ItemSchema, Level, LevelSchema, Order, OrderList, OrderListSchema, OrderSchema, Reservation, ReservationSchema, Sale, SaleSchema } from "./shop_pb.ts";
 import { Cart, Orders, Stock } from "./shop_pb.ts";
 import { ContentCodec, google_protobuf_EmptyCodec, ItemCodec, LevelCodec, OrderCodec, OrderListCodec, ReservationCodec, SaleCodec } from "./shop_codec.ts";
+import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
+import { Grain, GrainClient } from "protogate";
 import type { Empty, EmptySchema } from "@bufbuild/protobuf/wkt";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 

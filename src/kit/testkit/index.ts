@@ -5,7 +5,7 @@ export { freePort } from './free-port.ts';
 export { GatewayProcess } from './gateway-process.ts';
 export { ManualClock } from './manual-clock.ts';
 export { MemoryDirectory, type MemoryDirectoryOptions } from './memory-directory.ts';
-export { MemoryNetwork, type MemoryNetworkOptions } from './memory-network.ts';
+export { MemoryNetwork, type MemoryNetworkOptions, type Scope } from './memory-network.ts';
 export { NatsServer, type NatsServerOptions } from './nats-server.ts';
 export {
   availablePeers,
@@ -22,4 +22,4 @@ export { ManagedProcess, type ProcessExit, type ProcessOptions } from './process
 export { seededRandom } from './seeded-random.ts';
 export { TestCluster, type TestClusterOptions } from './test-cluster.ts';
 export { TestMailboxStatistics } from './test-mailbox-statistics.ts';
-export { type ExpectOptions, type Received, TestProbe } from './test-probe.ts';
+export { type ExpectOptions, type Received, TestProbe, type Wanted } from './test-probe.ts';

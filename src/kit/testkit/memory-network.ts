@@ -14,7 +14,7 @@ export interface MemoryNetworkOptions {
 /**
  * The links that a rule applies to, in both directions. Two addresses: the link between them. One address: all its links. None: all links.
  */
-type Scope = readonly [a?: string, b?: string];
+export type Scope = readonly [a?: string, b?: string];
 
 interface Rule {
   readonly scope: Scope;

@@ -28,7 +28,7 @@ export interface ExpectOptions {
 }
 
 /** The expected message: a class or a predicate. */
-type Wanted<T> = (abstract new (...args: never[]) => T) | ((message: unknown) => boolean);
+export type Wanted<T> = (abstract new (...args: never[]) => T) | ((message: unknown) => boolean);
 
 interface Waiter {
   readonly wants: (received: Received) => boolean;

@@ -2,7 +2,7 @@
 // @generated from file edition.proto (package edition, edition 2023)
 /* eslint-disable */
 
-import { ProtobufCodec } from "protogate";
+import { ProtobufCodec } from "protogate/generated";
 import { ExplicitSchema, ImplicitSchema } from "./edition_pb.ts";
 
 /**

@@ -2,7 +2,7 @@
 // @generated from file everything.proto (package everything, syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Everything, Newer } from "./everything_pb.ts";
 import { EverythingSchema, NewerSchema, RareSchema } from "./everything_pb.ts";
 import { MoneyCodec } from "./common/money_codec.ts";

@@ -2,7 +2,7 @@
 // @generated from file legacy.proto (package legacy, syntax proto2)
 /* eslint-disable */
 
-import { ProtobufCodec } from "protogate";
+import { ProtobufCodec } from "protogate/generated";
 import { Legacy_DetailSchema, LegacySchema, OnlyListsSchema } from "./legacy_pb.ts";
 
 /**

@@ -2,7 +2,7 @@
 // @generated from file names.proto (syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Context, Grain } from "./names_pb.ts";
 import { ContextSchema, CounterClientSchema, CounterSchema, GrainClientSchema, GrainSchema, KindNamesSchema } from "./names_pb.ts";
 

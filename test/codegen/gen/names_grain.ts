@@ -2,11 +2,12 @@
 // @generated from file names.proto (syntax proto3)
 /* eslint-disable */
 
-import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
-import { Grain, GrainClient as GrainClient$1, grainMethod } from "protogate";
+import { grainMethod } from "protogate/generated";
 import type { Context as Context$1, ContextSchema, Counter, CounterClient, CounterClientSchema, CounterSchema, Grain as Grain$1, GrainClient, GrainClientSchema, GrainSchema, KindNames as KindNames$1, KindNamesSchema } from "./names_pb.ts";
 import { Class, Counter2, order_book2b } from "./names_pb.ts";
 import { ContextCodec, CounterClientCodec, CounterCodec, GrainClientCodec, GrainCodec, KindNamesCodec } from "./names_codec.ts";
+import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
+import { Grain, GrainClient as GrainClient$1 } from "protogate";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 
 /**

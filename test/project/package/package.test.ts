@@ -57,6 +57,7 @@ describe('the package that npm pack creates', () => {
   it('can be loaded by CommonJS modules, and older versions of TypeScript find its types', () => {
     project.write('program.cjs', `console.log(typeof require('protogate').Cluster, typeof require('protogate/nats').NatsStore)`);
     assert.equal(project.node('program.cjs').trim(), 'function function');
+    assert.equal(project.node('-p', `typeof require('protogate/generated').grainMethod`).trim(), 'function');
     const { version, main, types, typesVersions, exports } = JSON.parse(readFileSync(join(project.package, 'package.json'), 'utf8'));
     assert.equal(version, VERSION);
     const { '.': root, ...others } = exports as Record<string, { types: { default: string }; default: string }>;

@@ -2,7 +2,7 @@
 // @generated from file common/money.proto (package common, syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Money } from "./money_pb.ts";
 import { MoneySchema } from "./money_pb.ts";
 

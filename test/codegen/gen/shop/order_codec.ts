@@ -2,7 +2,7 @@
 // @generated from file shop/order.proto (package shop.v1, syntax proto3)
 /* eslint-disable */
 
-import { ProtobufCodec, wire } from "protogate";
+import { ProtobufCodec, wire } from "protogate/generated";
 import type { Order, Order_Line, Order_Line_Options } from "./order_pb.ts";
 import { GetRequestSchema, Order_Line_OptionsSchema, Order_LineSchema, OrderSchema } from "./order_pb.ts";
 import { MoneyCodec } from "../common/money_codec.ts";

@@ -2,11 +2,12 @@
 // @generated from file shop/order.proto (package shop.v1, syntax proto3)
 /* eslint-disable */
 
-import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
-import { Grain, GrainClient, grainMethod } from "protogate";
+import { grainMethod } from "protogate/generated";
 import type { GetRequest, GetRequestSchema, Order, OrderSchema } from "./order_pb.ts";
 import { OrderDesk } from "./order_pb.ts";
 import { GetRequestCodec, google_protobuf_EmptyCodec, OrderCodec } from "./order_codec.ts";
+import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
+import { Grain, GrainClient } from "protogate";
 import type { Empty, EmptySchema } from "@bufbuild/protobuf/wkt";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 
