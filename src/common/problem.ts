@@ -1,12 +1,12 @@
 import { type ErrorCode, ProtogateError } from './errors.ts';
 
-/** What is wrong, and what to do about it. A `ProtogateError` has the same fields. Code reads these fields, and never searches in a text. */
+/** A fault and its remedy. A `ProtogateError` has the same fields. Code reads these fields, and never searches in a text. */
 export interface Problem {
   /** The whole text, with the remedy. */
   readonly message: string;
   /** The text without the remedy. @default message */
   readonly summary?: string | undefined;
-  /** What to do. Undefined if there is no advice. */
+  /** What to do. Undefined if the problem has none. */
   readonly remedy?: string | undefined;
 }
 

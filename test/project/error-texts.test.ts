@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 
-/** The names of variables and fields with such a text. `text` is too common, so this test does not find everything. */
+/** The names of variables and fields with such a text. The search knows only these names, so it does not find everything. */
 const TEXT = String.raw`\b(?:message|summary|remedy|textForCaller|details?|title|problem|failure|why|lastError)\)?[?!]?`;
 const METHOD = '(?:includes|startsWith|endsWith|indexOf|lastIndexOf|search|match|matchAll|split|slice|substring|replace|replaceAll)';
+/** In these files, `text` is such a name too. Elsewhere it is mostly input. */
+const ABOUT_ERRORS = /doctor\/|error|problem/;
 const READS = new RegExp(String.raw`${TEXT}\.${METHOD}\(|\.(?:test|exec)\((?:[\w.?#]|\(\w+\))*${TEXT}[ )]`);
 
 const OF_OTHERS = 'reads the text of Node.js, a package or another program';
@@ -21,11 +23,13 @@ const ALLOWED: Readonly<Record<string, readonly [lines: number, reason: string]>
   'src/common/log-limit.ts': [1, ANY_TEXT],
   'src/common/recent-problems.ts': [3, 'groups any log lines, and cuts off the part that can quote a body'],
   'src/common/stderr-logger.ts': [1, ANY_TEXT],
+  'src/gateway/clusters/reply-errors.ts': [1, WIRE],
   'src/gateway/doctor/connection.ts': [6, OF_OTHERS],
   'src/gateway/doctor/nats.ts': [1, OF_OTHERS],
   'src/gateway/hosting/host-module.ts': [1, OF_OTHERS],
   'src/gateway/nats-api/endpoint-counters.ts': [1, 'removes the code that it has put before the text itself'],
   'src/gateway/schemas/proto-descriptor.ts': [3, OF_OTHERS],
+  'src/gateway/transcode/field-error.ts': [1, 'shortens a value of a body'],
   'src/member/dialects/error-reply.ts': [1, WIRE],
   'src/member/providers/kubernetes/pod-api.ts': [1, OF_OTHERS],
   'src/member/remote/certificate-problems.ts': [2, OF_OTHERS],
@@ -44,7 +48,10 @@ it('no code reads the text of our own errors: add a field or a class instead', (
       .filter((file) => /\.[jt]s$/.test(file))
       .map((file) => `${folder}/${file.replaceAll('\\', '/')}`),
   );
-  const found = files.map((file) => [file, count(readFileSync(join(PACKAGE_FOLDER, file), 'utf8'))] as const);
+  const found = files.map((file) => {
+    const source = readFileSync(join(PACKAGE_FOLDER, file), 'utf8');
+    return [file, count(ABOUT_ERRORS.test(file) ? source.replaceAll(/\btext\b/g, 'message') : source)] as const;
+  });
   assert.deepEqual(
     Object.fromEntries(found.filter(([, lines]) => lines > 0)),
     Object.fromEntries(Object.entries(ALLOWED).map(([file, [lines]]) => [file, lines])),

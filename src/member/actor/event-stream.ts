@@ -4,7 +4,7 @@ import { isThenable } from '../../common/thenable.ts';
 import { neutralContext } from './neutral-context.ts';
 
 /** `never[]` accepts constructors with any parameters. */
-type EventClass<T> = abstract new (...args: never[]) => T;
+export type EventClass<T> = abstract new (...args: never[]) => T;
 
 interface Subscription {
   readonly matches: (event: unknown) => boolean;
