@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../src/common/errors.ts';
+import { eventually } from '../../src/kit/testkit/index.ts';
 import { CLUSTERS, type ClusterName } from './parts.ts';
 
 /** Counters per cluster that are called at the same time. Each has one call in flight. */
@@ -94,7 +94,8 @@ export class Calls {
 
   /** Waits until all calls that started before `time` have ended. */
   async ended(time = Date.now()): Promise<void> {
-    while (this.#counters.some(({ busySince }) => busySince !== undefined && busySince < time)) await sleep(100);
+    const isOpen = () => this.#counters.some(({ busySince }) => busySince !== undefined && busySince < time);
+    await eventually(() => !isOpen(), { timeoutMs: Number.POSITIVE_INFINITY, everyMs: 100 });
   }
 
   /** Forgets what has happened so far. */

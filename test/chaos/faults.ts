@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { elapse } from '../elapse.ts';
 import type { LostCall } from './calls.ts';
 import { Member, NO_REPLY, type Part } from './parts.ts';
 import type { System } from './system.ts';
@@ -45,12 +45,12 @@ function faultsOfPart(part: Part): readonly Fault[] {
 
 async function freeze({ process }: Part, seconds: number): Promise<void> {
   process.signal('SIGSTOP');
-  await sleep(seconds * 1000);
+  await elapse(seconds * 1000, 'the process is frozen');
   process.signal('SIGCONT');
 }
 
 async function cut(gateway: Part, { link }: Member): Promise<void> {
   await link!.cut(gateway.process.pid);
-  await sleep(15_000);
+  await elapse(15_000, 'the link is cut');
   link!.heal();
 }

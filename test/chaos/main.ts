@@ -1,10 +1,11 @@
 // `npm run chaos [-- SECONDS]`, see docs/TESTING.md.
+
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
 import { seededRandom } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 import { Calls } from './calls.ts';
 import { type Fault, faultsOf } from './faults.ts';
 import { Member, type Part } from './parts.ts';
@@ -25,7 +26,7 @@ say(`${SECONDS} s with ${PER_SECOND} calls per second. For the same order of fau
 const system = await System.start();
 const calls = new Calls(PER_SECOND, system);
 // The first calls connect members and compile code. On a busy machine, this takes seconds.
-await sleep(WARM_UP_MS);
+await elapse(WARM_UP_MS, 'load before the first fault');
 await calls.ended();
 calls.reset();
 const violations: string[] = [];
@@ -69,7 +70,7 @@ async function test(fault: Fault): Promise<void> {
     endedProcesses.push({ name: `${part.name}-${endedProcesses.length}`, process: process! });
   const recovery = secondsSince(runMs).toFixed(1);
   const recoveredAt = Date.now();
-  await sleep(QUIET_MS);
+  await elapse(QUIET_MS, 'load between two faults');
   await calls.ended();
   const now = system.members.map(({ address }) => address);
   const period: Period = {
@@ -102,7 +103,7 @@ async function recover(hit: Fault['part']): Promise<readonly string[]> {
       await hit.leave();
       await hit.start();
     }
-    await sleep(500);
+    await elapse(500, 'the interval of the checks for recovery');
   }
 }
 

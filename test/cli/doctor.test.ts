@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import type { DoctorReport } from '../../src/gateway/doctor/check.ts';
 import { run } from './run.ts';
 
@@ -93,7 +93,7 @@ http
     assert.match((await run(['doctor', '--list'])).stdout, /^PG101 {2}machine /m);
   });
 
-  it('asks a running gateway, and names a way to check if there is none', async () => {
+  it('asks a running gateway, and names a way to check if there is none', async (t) => {
     const gateway = createServer((request, response) => response.end(request.url === '/v1/doctor' ? JSON.stringify(report) : '')).listen(
       0,
       '127.0.0.1',
@@ -108,8 +108,13 @@ http
     const { code, stderr } = await run(['doctor', '--url', url]);
     assert.equal(code, 3);
     assert.match(stderr, /no gateway at/);
+    const refused = new Promise((resolve) => {
+      const onSocket = (message: unknown) => (message as { socket: Socket }).socket.once('error', resolve);
+      subscribe('net.client.socket', onSocket);
+      t.after(() => unsubscribe('net.client.socket', onSocket));
+    });
     const waiting = run(['doctor', '--url', url, '--wait', '1m', '--skip', 'PG501']);
-    await setTimeout(100);
+    await refused;
     gateway.listen(Number(new URL(url).port), '127.0.0.1');
     assert.equal((await waiting).code, 0);
     gateway.close();

@@ -6,7 +6,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { parse } from 'yaml';
 import { firstConfig } from '../../src/cli/init/first-config.ts';
 import { silentLogger } from '../../src/common/logger.ts';
@@ -18,6 +17,7 @@ import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import type { DialectName } from '../../src/member/dialects/index.ts';
 import { findClusters } from '../../src/member/providers/consul/clusters.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { elapse } from '../elapse.ts';
 import { run } from './run.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'protogate-init-'));
@@ -58,7 +58,7 @@ it('asks for at most 50 services at the same time, because Consul limits the con
     if (url?.startsWith('/v1/catalog/services'))
       return void response.end(JSON.stringify(Object.fromEntries(Array.from({ length: 120 }, (_, i) => [`s${i}`, ['x']]))));
     waiting.push(response.setHeader('x-consul-index', '1'));
-    await setTimeout(50);
+    await elapse(50, 'a slow Consul agent');
     most = Math.max(most, waiting.length);
     for (const each of waiting.splice(0)) each.end('[]');
   }).listen(0, '127.0.0.1');

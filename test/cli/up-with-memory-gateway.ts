@@ -1,6 +1,6 @@
-import { setTimeout } from 'node:timers/promises';
 import { runProcess } from '../../src/cli/run-process.ts';
 import type { StartGateway } from '../../src/gateway/contract.ts';
+import { elapse } from '../elapse.ts';
 import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 
 // `protogate up` with a gateway that has only an HTTP API.
@@ -15,7 +15,7 @@ const start: StartGateway = async (_, { signal, logger }) => {
   if (behaviour === 'noisy') for (let i = 0; i < 2000; i++) logger.debug({}, 'x'.repeat(1000));
   if (behaviour === 'never-starts') {
     process.stderr.write('starting\n');
-    await setTimeout(600_000, undefined, { signal });
+    await elapse(600_000, 'a start that hangs', { signal });
   }
   if (behaviour === 'forgets') void Promise.reject(new Error('no database'));
   const { http, clusters, state } = await startHttpApi();
@@ -28,8 +28,8 @@ const start: StartGateway = async (_, { signal, logger }) => {
       const go = isComplete ? { ready: true, detail: 'joined' } : { ready: false, detail: 'not a member of orders' };
       return { ...state.report, memberships: { ...state.report.memberships, go } };
     },
-    drain: () => (behaviour === 'hangs' ? setTimeout(600_000) : http.drain()),
-    close: () => (behaviour === 'hangs' ? setTimeout(600_000) : http.close()),
+    drain: () => (behaviour === 'hangs' ? elapse(600_000, 'a drain that hangs') : http.drain()),
+    close: () => (behaviour === 'hangs' ? elapse(600_000, 'a close that hangs') : http.close()),
   };
 };
 

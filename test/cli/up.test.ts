@@ -26,11 +26,8 @@ function up(behaviour = '', extra: readonly string[] = [], env: NodeJS.ProcessEn
 }
 
 async function waitForOutput(child: ChildProcess, output: () => string, text: RegExp): Promise<void> {
-  const limit = Date.now() + 20_000;
-  while (!text.test(output())) {
-    assert.ok(Date.now() < limit && child.exitCode === null, `waited for ${text}: ${output()}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  await eventually(() => text.test(output()) || child.exitCode !== null, { timeoutMs: 20_000 }).catch(() => {});
+  assert.match(output(), text);
 }
 
 describe('protogate up', () => {

@@ -10,7 +10,7 @@ const untilAborted = (signal: AbortSignal) =>
 it('a time limit fires even if nothing except the work references its signal', async () => {
   setFlagsFromString('--expose-gc');
   const limited = withTimeLimit(200, new AbortController().signal, untilAborted);
-  setTimeout(runInNewContext('gc') as () => void, 50);
+  setImmediate(runInNewContext('gc') as () => void);
   await assert.rejects(limited, { name: 'TimeoutError' });
 });
 

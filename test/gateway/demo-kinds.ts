@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Counter, Failing, Hello, Slow } from '../../demo/gen/hello_pb.ts';
 import { type Cluster, defineGrain, GrainError } from '../../src/index.ts';
+import { elapse } from '../elapse.ts';
 
 /** The kinds of proto/demo, written in TypeScript. */
 export const hello = defineGrain({ service: Hello, create: ({ cluster }) => ({ sayHello: ({ name }) => greeting(name, cluster) }) });
@@ -9,7 +9,7 @@ export const failing = defineGrain({ service: Failing, create: () => ({ fail: ou
 export const slow = defineGrain({
   service: Slow,
   reentrant: true,
-  create: () => ({ sleep: async ({ millis }) => void (await sleep(millis)) }),
+  create: () => ({ sleep: ({ millis }) => elapse(millis, 'a slow actor') }),
 });
 
 function greeting(name: string, { dialect }: Cluster) {

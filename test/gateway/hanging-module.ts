@@ -1,6 +1,7 @@
 // A `host` module. The identity `hangs` never replies, `slow` replies after SLOW_MS, and all others reply immediately.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { type ClusterKind, EncodedMessage } from '../../src/index.ts';
+import { elapse } from '../elapse.ts';
 
 /** `identity text` of all messages, in order. */
 export const received: string[] = [];
@@ -16,7 +17,7 @@ export const kinds: readonly ClusterKind[] = [
         // HelloRequest { name = 1 }.
         received.push(`${identity} ${Buffer.from(ctx.message.data).toString('utf8', 2)}`);
         if (identity === 'hangs') return;
-        if (identity === 'slow') await sleep(SLOW_MS);
+        if (identity === 'slow') await elapse(SLOW_MS, 'a slow actor');
         ctx.respond(new EncodedMessage('hello.HelloResponse', new Uint8Array()));
       },
     }),

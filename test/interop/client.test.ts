@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActivationInfo } from '../../src/gateway/api/cluster-client.ts';
 import { eventually, type GatewayProcess, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../src/member/actor/index.ts';
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 
 /** Longer than the TTL of a registration. A frozen member would be evicted. */
@@ -104,7 +104,7 @@ for (const lookup of ['identity', 'storage'])
       gateway.process.signal('SIGSTOP');
       const frozenUntil = Date.now() + FREEZE_MS;
       const started: string[] = [];
-      for (; Date.now() < frozenUntil; await sleep(50)) {
+      for (; Date.now() < frozenUntil; await elapse(50, 'the pace of the load')) {
         const identity = `new-${started.length}`;
         assert.equal(await addViaMember(identity, started.length), 1);
         started.push(identity);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../src/common/errors.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 import { type ClusterPair, inParallel, PATIENCE } from './hybrid-system.ts';
 
 /** The load uses new identities all the time, and each of them several times. */
@@ -86,7 +86,7 @@ export class Load {
         );
         counter.calls.push({ startedMs, durationMs: performance.now() - startedMs, ...result });
         this.#calls++;
-        await sleep(PAUSE_MS);
+        await elapse(PAUSE_MS, 'the pace of the load');
       }
     }
   }

@@ -1,8 +1,9 @@
 // Real C# and Go members call each other's virtual actors through two gateway processes.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 import { Load } from './federation-load.ts';
 import {
   absentPeers,
@@ -85,7 +86,7 @@ const CHECKS: Readonly<Record<string, (pair: ClusterPair) => Promise<string>>> =
     const endActor = async () => {
       const actor = await host.call<object | null>('where', { kind: 'Hello', identity });
       if (actor !== null) await host.call('kill', { ...actor, poison: true });
-      return Promise.race([ended, sleep(500, false as const)]);
+      return Promise.race([ended, elapse(500, 'the time limit of one attempt').then(() => false as const)]);
     };
     return String((await eventually(endActor, PATIENCE))['why']);
   },
@@ -114,7 +115,7 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
       // Topics do not store messages, and the gateway has possibly not subscribed yet.
       await eventually(async () => {
         await publisher.call('publish', { topic, type: 'hello.HelloRequest', json: { name: topic } });
-        return Promise.race([received, sleep(500, false as const)]);
+        return Promise.race([received, elapse(500, 'the time limit of one attempt').then(() => false as const)]);
       }, PATIENCE);
     };
     await Promise.all([transfer('prices', first, last), transfer('orders', last, first)]);
@@ -144,7 +145,7 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
     gateways.push(gateway);
     await load.stop();
     const lastFailureMs = Math.max(killedMs, ...load.failures.map(({ startedMs }) => startedMs));
-    await sleep(Math.max(0, killedMs + MAX_RECOVERY_MS - performance.now()));
+    await elapse(Math.max(0, killedMs + MAX_RECOVERY_MS - performance.now()), 'the promised time of the recovery');
     const later = new Load(system.pairs);
     await later.next(200);
     await later.stop();

@@ -37,7 +37,7 @@ const large: ClusterKind = {
   create: () => ({
     receive({ message, sender, system }) {
       if (!(message instanceof EncodedMessage) || sender === undefined) return;
-      setTimeout(() => system.root.send(sender, new EncodedMessage('hello.HelloResponse', Buffer.alloc(5 * 1024 * 1024))), 20);
+      setImmediate(() => system.root.send(sender, new EncodedMessage('hello.HelloResponse', Buffer.alloc(5 * 1024 * 1024))));
     },
   }),
 };

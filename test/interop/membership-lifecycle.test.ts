@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer, eventually, type MemberKind, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { type Actor, EncodedMessage, type PID, Props, Started, Stopped, Terminated } from '../../src/member/actor/index.ts';
 import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { dialects } from '../../src/member/dialects/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { chooseSome } from '../chosen.ts';
+import { elapse } from '../elapse.ts';
 import { HELLO_TYPES, hello } from '../member/remote/nodes.ts';
 import { HostProcess } from './host-process.ts';
 
@@ -166,7 +166,7 @@ describe('membership lifecycle', { concurrency: true }, () => {
         await eventually(async () => !(await memberIdsOf(peer)).includes(former), TIMEOUT);
         const evictedMs = performance.now() - suspended;
         for (const id of (await hostsOf(peer)).values()) assert.equal(id, cluster.memberId, 'the other host has taken over');
-        await sleep(Math.max(0, SUSPENDED_MS - (performance.now() - suspended)));
+        await elapse(Math.max(0, SUSPENDED_MS - (performance.now() - suspended)), 'the host is frozen');
         const before = host.events.length;
         const resumed = Date.now();
         host.process.signal('SIGCONT');
@@ -278,7 +278,7 @@ describe('membership lifecycle', { concurrency: true }, () => {
               await hostsOf(peer);
               await ours.request('there', 'Hello', hello('x'), TIMEOUT);
               assert.equal((await memberIdsOf(peer)).length, 2);
-              await sleep(500);
+              await elapse(500, 'the pace of the load');
             }
             assert.ok(ours.joined);
             assert.deepEqual([...sizes], [], 'the member list never changed');

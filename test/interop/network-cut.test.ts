@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Logger, silentLogger } from '../../src/common/logger.ts';
 import { availablePeers, eventually, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 import { HERE, hasOwnNetwork, OtherMachine, UNCUT } from './two-machines.ts';
 
@@ -61,7 +61,7 @@ if (hasOwnNetwork(import.meta.url)) {
       await eventually(() => callAll().then(() => true), TIMEOUT);
 
       await machine.cut(CUT_OFF, 'both');
-      const repaired = sleep(CUT_MS).then(() => machine.heal());
+      const repaired = elapse(CUT_MS, 'the network is cut').then(() => machine.heal());
       for (const kind of kinds) {
         const address = cutOff[kind] as string;
         await eventually(() => detail(kind).includes(`no reply from ${kind === 'csharp' ? '' : 'any of them: '}${address}`), TIMEOUT);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer, eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { type Actor, type Context, EncodedMessage, Stopped } from '../../src/member/actor/index.ts';
 import { Cluster, type ClusterInit, type ClusterKind, type ClusterOptions } from '../../src/member/cluster/index.ts';
 import { MemberRing } from '../../src/member/hashing/member-ring.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { chooseSome } from '../chosen.ts';
+import { elapse } from '../elapse.ts';
 import { HostProcess } from './host-process.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -273,7 +273,7 @@ describe('C# members with their default lookup, PartitionIdentity', { skip: skip
     for (const [i, identity] of identities.entries()) {
       // The lookup of a C# member fails after 5 s.
       first.push(increment(identity, i).catch((error) => assert.match(String(error), /TimeoutException/)));
-      await sleep(30);
+      await elapse(30, 'the pace of the load');
     }
     host.process.signal('SIGCONT');
     await Promise.all(first);

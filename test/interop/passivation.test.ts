@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer, eventually, Peer, type PeerKind, skipWithout } from '../../src/kit/testkit/index.ts';
 import { type Context, EncodedMessage, Started, Stopped } from '../../src/member/actor/index.ts';
 import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { elapse } from '../elapse.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -36,7 +36,7 @@ describe('virtual actors with an idle timeout', { concurrency: true }, () => {
             if (ctx.message instanceof Started) started++;
             else if (ctx.message instanceof Stopped) {
               // Stop slowly, so that some requests arrive while the actor is stopping.
-              await sleep(20);
+              await elapse(20, 'an actor that stops slowly');
               stopped++;
             } else if (ctx.message instanceof EncodedMessage) ctx.respond(answer);
           },
@@ -75,7 +75,7 @@ describe('virtual actors with an idle timeout', { concurrency: true }, () => {
         const keepAsking = async (identity: string) => {
           while (performance.now() < end) {
             assert.equal((await greet(identity)).json.message, 'Hello');
-            await sleep(IDLE_MS * (0.95 + Math.random() * 0.2));
+            await elapse(IDLE_MS * (0.95 + Math.random() * 0.2), 'about the idle timeout');
           }
         };
         await Promise.all(Array.from({ length: 50 }, (_, i) => keepAsking(`id-${i}`)));

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { toError } from '../../src/common/errors.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 
 const PAUSE_MS = 10;
 
@@ -39,7 +39,7 @@ export class SteadyCalls {
       } catch (error) {
         this.failures.push({ startedMs, durationMs: performance.now() - startedMs, error: toError(error).message });
       }
-      await sleep(PAUSE_MS);
+      await elapse(PAUSE_MS, 'the pace of the load');
     }
   }
 }

@@ -1,6 +1,7 @@
 // `attacker.ts NATS_URL TARGET ATTACK…`: runs the named attacks in a loop until the process is killed.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { connect } from 'nats';
+import { elapse } from '../elapse.ts';
 import { attacks, type Target } from './attacks.ts';
 
 const [servers = '', target = '', ...names] = process.argv.slice(2);
@@ -9,6 +10,6 @@ for (;;) {
   for (const name of names) {
     await attacks[name]?.(JSON.parse(target) as Target, nats);
     console.log(name);
-    await sleep(50);
+    await elapse(50, 'the pace of the attacks');
   }
 }

@@ -1,12 +1,13 @@
 // Normal clients call C# and Go members while another process runs the attacks in attacks.ts. SOAK_ATTACKS selects attacks, separated by commas.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, headers, type MsgHdrs } from 'nats';
+import { headers, type MsgHdrs } from 'nats';
 import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { ConsulServer, GatewayProcess, ManagedProcess, NatsServer, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { ManagedProcess, skipWithout } from '../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
+import { elapse } from '../elapse.ts';
+import { Rig } from '../gateway/rig.ts';
 import { attacks, type MemberRow } from './attacks.ts';
 
 const SECONDS = Math.min(Number(process.env['SOAK_SECONDS'] ?? 8), 60);
@@ -18,39 +19,18 @@ const MAX_STOP_SECONDS = 5;
 const KINDS = ['csharp', 'go-s'] as const;
 
 it(`all normal calls succeed during ${SECONDS} s of attacks`, { skip: skipWithout(...KINDS) }, async (context) => {
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
-  context.after(() => Promise.all([consul.stop(), server.stop()]));
-  const peers = await Promise.all(
-    KINDS.map((kind) => {
-      const flags = kind === 'csharp' ? ['--lookup', 'activator'] : ['--ttl', '15s'];
-      return Peer.start({
-        kind,
-        cluster: kind,
-        consulUrl: consul.url,
-        kinds: kind === 'csharp' ? ['Hello', 'Counter', 'Failing'] : ['Hello'],
-        flags,
-      });
-    }),
-  );
-  context.after(() => Promise.all(peers.map((peer) => peer.stop())));
-  await Promise.all(peers.map((peer) => peer.ready));
-  const provider = { consul: { url: consul.url } };
-  const gateway = await GatewayProcess.start({
-    memberships: KINDS.map((kind) => ({
-      role: 'member',
-      ...{ name: kind, dialect: kind === 'csharp' ? 'csharp' : 'go', cluster: kind, listen: '127.0.0.1:0', provider },
-    })),
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+  const rig = await Rig.forTest(context);
+  const { server, nats } = rig;
+  await Promise.all(KINDS.map((kind) => rig.peer(kind, kind, { kinds: kind === 'csharp' ? ['Hello', 'Counter', 'Failing'] : ['Hello'] })));
+  const gateway = await rig.gatewayProcess({
+    memberships: KINDS.map((kind) => rig.membership(kind, { dialect: kind === 'csharp' ? 'csharp' : 'go', role: 'member' })),
+    nats: {},
+    http: {},
     routes: [{ subject: 'orders.*.add', kind: 'Counter', identity: '$1', method: 'Increment' }],
   });
-  context.after(() => gateway.stop());
   const http = gateway.addresses.http ?? '';
   const members = async () => (await (await fetch(`http://${http}/v1/members`)).json()) as MemberRow[];
   const before = await members();
-  const nats = await connect({ servers: server.url });
-  context.after(() => nats.close());
   const call = async (kind: string, subject: string) => {
     const answer = await nats.request(`grain.${subject}`, '', { headers: headersFor(kind), timeout: 40_000 });
     assert.equal(answer.headers?.get('Grain-Error') ?? '', '', `${kind} ${subject}: ${answer.string()}`);
@@ -86,7 +66,7 @@ it(`all normal calls succeed during ${SECONDS} s of attacks`, { skip: skipWithou
     memory = Math.max(memory, now.memory);
     stopped = Math.max(stopped, now.stopped);
     if (!attacker.running || !gateway.process.running) break;
-    await sleep(50);
+    await elapse(50, 'the pace of the load');
   }
   const growth = memory - start.memory;
   context.diagnostic(

@@ -1,6 +1,5 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { headers, type NatsConnection } from 'nats';
 import {
@@ -10,6 +9,7 @@ import {
   encodeConnectResponse,
   OutgoingEnvelope,
 } from '../../src/member/wire/index.ts';
+import { elapse } from '../elapse.ts';
 import { openRaw, RawPeer } from '../member/remote/raw-peer.ts';
 
 /** One row of `/v1/members`. */
@@ -42,7 +42,7 @@ async function write(target: Target, framesFor: (self: MemberRow) => readonly Ui
     for (const frame of framesFor(self)) stream.write(frame);
     return stream;
   });
-  await sleep(READ_MS);
+  await elapse(READ_MS, 'the duration of the attack');
   for (const stream of streams) stream.cancel();
 }
 
@@ -70,7 +70,7 @@ export const attacks: Readonly<Record<string, (target: Target, nats: NatsConnect
         ...{ 'content-type': 'application/grpc', 'grpc-encoding': 'gzip' },
       });
       stream.on('error', () => {}).write(Buffer.concat([head, body]));
-      await sleep(READ_MS);
+      await elapse(READ_MS, 'the duration of the attack');
       session.destroy();
     }
   },
@@ -109,7 +109,7 @@ export const attacks: Readonly<Record<string, (target: Target, nats: NatsConnect
     requestHeaders.set('Grain-Type', 'hello.Total');
     requestHeaders.set('Grain-Timeout', '10m');
     for (let i = 0; i < 1000; i++) nats.publish(`grain.Failing.silent-${i}.-`, '{}', { reply: '_INBOX.nobody', headers: requestHeaders });
-    await sleep(500);
+    await elapse(500, 'the duration of the attack');
   },
 
   /** Integers of a million digits, and deeply nested objects. */

@@ -1,6 +1,7 @@
 // The program of programs.test.ts: the actor Counter with state. It prints a line if a gateway sends two requests of one identity at a time.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { connect, type Msg } from 'nats';
+import { elapse } from '../elapse.ts';
 
 const nats = await connect({ servers: process.argv[2] as string, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
 const busy = new Set<string>();
@@ -12,7 +13,7 @@ async function handle(request: Msg): Promise<void> {
   busy.add(key);
   const { state, message } = request.json<{ state: number | null; message: { delta?: string } }>();
   // Some requests are still in progress when a killed NATS server is back.
-  await sleep(Math.random() < 0.005 ? 1000 : 2 * Math.random());
+  await elapse(Math.random() < 0.005 ? 1000 : 2 * Math.random(), 'a slow actor');
   busy.delete(key);
   const value = (state ?? 0) + Number(message.delta ?? 0);
   request.respond(JSON.stringify({ state: value, message: { value } }));

@@ -1,12 +1,11 @@
 // Delivers a stream to virtual actors with state, while gateways, hosts and the NATS server are killed. `npm run soak` sends 100,000 messages.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'nats';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, NatsServer } from '../../src/kit/testkit/index.ts';
-import { moduleInCheckout } from '../../src/kit/testkit/programs.ts';
+import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
+import type { TestConfig } from '../gateway/in-process.ts';
+import { Rig } from '../gateway/rig.ts';
 import { ledgerCodec, openStore } from './ledger.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
@@ -22,13 +21,14 @@ const TIMEOUT = { timeoutMs: IS_SOAK ? 3_600_000 : 300_000, everyMs: 100 };
 
 describe('a JetStream stream with a route to virtual actors', () => {
   it(`delivers ${MESSAGES} messages for ${KEYS} keys without loss and in order, while the processes are killed one after the other`, async (context) => {
-    const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
+    const rig = await Rig.forTest(context, { jetStream: true });
+    const { server } = rig;
     process.env['LEDGER_NATS'] = server.url;
     process.env['LEDGER_PAUSE_MS'] = String(PAUSE_MS);
     const { store, connection } = await openStore(server.url);
     const manager = () => connection.client!.jetstreamManager();
     await (await manager()).streams.add({ name: 'LEDGER', subjects: ['ledger.*'] });
-    const publisher = await connect({ servers: server.url });
+    const publisher = await rig.connect();
     for (let i = 0; i < MESSAGES; i += 500) {
       const some = Array.from({ length: Math.min(500, MESSAGES - i) }, (_, k) => i + k);
       const publish = (n: number) =>
@@ -37,17 +37,12 @@ describe('a JetStream stream with a route to virtual actors', () => {
     }
     await publisher.close();
 
-    const membership = {
-      ...{ name: 'm', dialect: 'go', cluster: 'ledgers', listen: '127.0.0.1:0', memberTtl: '5s' },
-      wire: { types: ['hello.HelloRequest', 'hello.HelloResponse'] },
-      provider: { consul: { url: consul.url } },
-    };
-    const host = { memberships: [membership], host: moduleInCheckout('test/soak/ledger-module.ts') };
+    const membership = rig.membership('m', { memberTtl: '5s', wire: { types: ['hello.HelloRequest', 'hello.HelloResponse'] } });
+    const host = { memberships: [membership], host: 'test/soak/ledger-module.ts', schemas: [] };
     const route = { kind: 'Ledger', identity: '$1', type: 'hello.HelloRequest', contentType: 'application/json', timeout: '5s' };
     const gateway = {
       memberships: [membership],
-      nats: { url: server.url },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
+      nats: {},
       streams: [
         // All messages are valid, so every failure is temporary.
         {
@@ -56,7 +51,7 @@ describe('a JetStream stream with a route to virtual actors', () => {
         },
       ],
     };
-    const start = (config: object) => GatewayProcess.start(config);
+    const start = (config: TestConfig) => rig.gatewayProcess(config);
     const hosts = await Promise.all([host, host, host].map(start));
     const gateways = await Promise.all([gateway, gateway].map(start));
 
@@ -70,14 +65,14 @@ describe('a JetStream stream with a route to virtual actors', () => {
       gateway: () => replace(gateways, gateway),
       server: () => server.restart(),
     };
-    async function replace(processes: GatewayProcess[], config: object): Promise<void> {
+    async function replace(processes: GatewayProcess[], config: TestConfig): Promise<void> {
       const place = Math.floor(Math.random() * processes.length);
       await processes[place]!.process.kill();
       processes[place] = await start(config);
     }
     const began = performance.now();
     for (let kills = 0; kills < MIN_KILLS || (await unprocessed().catch(() => 1)) > 0; kills++) {
-      await sleep(KILL_EVERY_MS);
+      await elapse(KILL_EVERY_MS, 'the pace of the kills');
       const targets = Object.keys(kill) as (keyof typeof kill)[];
       const target = targets[IS_SOAK ? Math.floor(Math.random() * targets.length) : kills % targets.length]!;
       if (!IS_SOAK && kills >= MIN_KILLS) break;
@@ -106,9 +101,7 @@ describe('a JetStream stream with a route to virtual actors', () => {
       sum('repeated') <= kills * IN_FLIGHT,
       `${sum('repeated')} redelivered after ${kills} kills with at most ${IN_FLIGHT} in flight`,
     );
-    await Promise.all([...gateways, ...hosts].map((running) => running.stop()));
     store.close();
     await connection.close();
-    await Promise.all([consul.stop(), server.stop()]);
   });
 });

@@ -1,9 +1,10 @@
 // 30 processes join one after the other. `npm run soak` runs it for clusters with C# and with Go members.
+
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer, eventually, Peer, type PeerKind, skipWithout } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
 
 /** The joins of the members with these numbers are measured. */
 const MEASURED = [10, 20, 30];
@@ -50,7 +51,7 @@ describe('30 processes join one after the other', { skip: process.env['SOAK_SECO
         await agree();
         const measured = ours();
         const before = await Promise.all(measured.map(usageOf));
-        const window = sleep(WINDOW_MS);
+        const window = elapse(WINDOW_MS, 'the measured window');
         await join('protogate');
         await window;
         const after = await Promise.all(measured.map(usageOf));

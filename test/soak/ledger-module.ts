@@ -1,6 +1,7 @@
 // A module for `host` in the configuration. Each actor checks the order of the numbers that it receives, and stores the result in NATS.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { type ClusterInit, type Context, EncodedMessage, StoredState, type VirtualActor } from '../../src/index.ts';
+import { elapse } from '../elapse.ts';
 import { type Ledger, ledgerCodec, openStore } from './ledger.ts';
 
 const { store } = await openStore(process.env['LEDGER_NATS'] ?? '');
@@ -19,7 +20,7 @@ class LedgerGrain implements VirtualActor {
     if (!(message instanceof EncodedMessage)) return;
     // The field `name` of HelloRequest contains the number as text.
     const number = Number(Buffer.from(message.data).toString('utf8', 2));
-    await sleep(PAUSE_MS);
+    await elapse(PAUSE_MS, 'a slow actor');
     const { last, repeated, early } = this.#ledger.value;
     if (number === last + 1) await this.#ledger.save({ last: number, repeated, early });
     else if (number <= last) await this.#ledger.save({ last, repeated: repeated + 1, early });

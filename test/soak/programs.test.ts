@@ -1,12 +1,12 @@
 // C#, Go and NATS callers use a program with state, while gateways, the program and the NATS server are killed. `npm run soak` makes 100,000 calls.
+
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { it } from 'node:test';
-import { connect } from 'nats';
 import { isRetryable, toError } from '../../src/common/errors.ts';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { ConsulServer, eventually, GatewayProcess, ManagedProcess, NatsServer, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import { eventually, type GatewayProcess, ManagedProcess, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
+import { elapse } from '../elapse.ts';
+import { Rig } from '../gateway/rig.ts';
 import { addressesIn } from '../interop/hybrid-system.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
@@ -35,34 +35,22 @@ async function callFrom(peer: Peer, kind: string, identity: number): Promise<Res
 it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes are killed`, {
   skip: skipWithout('csharp', 'go-s'),
 }, async (t) => {
-  const [consul, server] = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
-  const consulUrl = consul.url;
-  const peers = await Promise.all([
-    Peer.start({ kind: 'csharp', cluster: 'csharp', consulUrl, flags: ['--lookup', 'activator'] }),
-    Peer.start({ kind: 'go-s', cluster: 'go', consulUrl, flags: ['--ttl', '15s'] }),
-  ]);
+  const rig = await Rig.forTest(t, { jetStream: true });
+  const { server, nats } = rig;
+  const peers = await Promise.all([rig.peer('csharp', 'csharp'), rig.peer('go-s', 'go')]);
   const [csharp, go] = peers;
-  const nats = await connect({ servers: server.url, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
   const gateways: GatewayProcess[] = [];
   const programs: ManagedProcess[] = [];
   let isRunning = true;
-  t.after(async () => {
+  rig.after(() => {
     isRunning = false;
-    await Promise.all([nats.close(), ...[...programs, ...peers.map((peer) => peer.process)].map((process) => process.kill())]);
-    await Promise.all([...gateways.map((gateway) => gateway.stop(0)), consul.stop(), server.stop()]);
+    return Promise.all(programs.map((program) => program.kill()));
   });
-  await Promise.all(peers.map((peer) => peer.ready));
 
   const startGateway = async () => {
-    const gateway = await GatewayProcess.start({
-      memberships: ['csharp', 'go'].map((name) => ({
-        name,
-        dialect: name,
-        cluster: name,
-        listen: '127.0.0.1:0',
-        provider: { consul: { url: consulUrl } },
-      })),
-      ...{ nats: { url: server.url }, schemas: [join(PACKAGE_FOLDER, 'proto/demo')] },
+    const gateway = await rig.gatewayProcess({
+      memberships: ['csharp', 'go'].map((name) => rig.membership(name, { dialect: name })),
+      nats: {},
       programs: [{ kind: 'Counter', in: 'csharp', state: { bucket: 'COUNTERS' } }],
       federation: [{ kind: 'Counter', from: 'csharp', to: ['go'] }],
     });
@@ -96,7 +84,7 @@ it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes
       calls.push({ caller, identity, startedMs, endedMs: performance.now(), ...result });
       if ('value' in result) replies++;
       // Slow enough that the calls last for all kills, and that errors are not repeated at once.
-      if (!IS_SOAK || 'error' in result) await new Promise((resolve) => setTimeout(resolve, 100));
+      if (!IS_SOAK || 'error' in result) await elapse(100, 'the pace of the load');
     }
   };
   const workers = Object.keys(callers).flatMap((caller) => Array.from({ length: WORKERS }, () => work(caller)));

@@ -1,12 +1,12 @@
 // A gateway process in a cluster of each peer type, under steady load. `npm run soak` runs for ten minutes.
+
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, headers } from 'nats';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { availablePeers, ConsulServer, GatewayProcess, NatsServer, Peer, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { headers } from 'nats';
+import { availablePeers, type Peer, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { elapse } from '../elapse.ts';
+import { Rig } from '../gateway/rig.ts';
 
 const SECONDS = Number(process.env['SOAK_SECONDS'] ?? 8);
 const REQUESTS_PER_SECOND = 300;
@@ -27,31 +27,16 @@ describe('a gateway stays a member and replies to all requests', () => {
   it(`for ${SECONDS} s at ${REQUESTS_PER_SECOND} requests per second`, {
     skip: present.length === 0 && 'no peer is available',
   }, async (context) => {
-    const [consul, natsServer] = await Promise.all([ConsulServer.start(), NatsServer.start()]);
+    const rig = await Rig.forTest(context);
     const peers = new Map<PeerKind, Peer[]>();
-    for (const { kind } of present) {
-      const flags = kind === 'csharp' ? ['--lookup', 'activator'] : ['--ttl', '15s'];
-      const start = () => Peer.start({ kind, cluster: kind, consulUrl: consul.url, kinds: ['Hello', 'Counter'], flags });
-      peers.set(kind, [await start(), await start()]);
-    }
-    for (const pair of peers.values()) await Promise.all(pair.map((peer) => peer.ready));
-    const config = {
-      memberships: [...peers.keys()].map((kind) => ({
-        role: 'member',
-        name: kind,
-        dialect: kind === 'csharp' ? 'csharp' : 'go',
-        cluster: kind,
-        listen: '127.0.0.1:0',
-        provider: { consul: { url: consul.url } },
-      })),
-      nats: { url: natsServer.url },
-      http: { listen: '127.0.0.1:0' },
-      schemas: [join(PACKAGE_FOLDER, 'proto/demo')],
-    };
-    const gateway = await GatewayProcess.start(config);
+    const startPair = async ({ kind }: { kind: PeerKind }) =>
+      peers.set(kind, await Promise.all([0, 1].map(() => rig.peer(kind, kind, { kinds: ['Hello', 'Counter'] }))));
+    await Promise.all(present.map(startPair));
+    const memberships = present.map(({ kind }) => rig.membership(kind, { dialect: kind === 'csharp' ? 'csharp' : 'go', role: 'member' }));
+    const gateway = await rig.gatewayProcess({ memberships, nats: {}, http: {} });
     const members = async () => (await (await fetch(`http://${gateway.addresses.http}/v1/members`)).json()) as MemberRow[];
     const before = await members();
-    const nats = await connect({ servers: natsServer.url });
+    const nats = await rig.connect();
     const memory: number[] = [];
     const failures: string[] = [];
     let answered = 0;
@@ -77,7 +62,7 @@ describe('a gateway stays a member and replies to all requests', () => {
           );
         }
       }
-      await Promise.all([...requests, sleep(100)]);
+      await Promise.all([...requests, elapse(100, 'the pace of the load')]);
       if (tick % 50 === 0) memory.push(await residentBytes(gateway.process.pid));
     }
     await nats.close();
@@ -107,8 +92,6 @@ describe('a gateway stays a member and replies to all requests', () => {
     if (SECONDS >= 300) assert.ok(last < first * MAX_GROWTH, `resident memory grew from ${mebi(first)} to ${mebi(last)} MiB`);
     const exit = await gateway.stop();
     assert.equal(exit.code, 0);
-    for (const pair of peers.values()) await Promise.all(pair.map((peer) => peer.stop()));
-    await Promise.all([consul.stop(), natsServer.stop()]);
   });
 });
 

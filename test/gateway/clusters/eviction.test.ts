@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtogateError } from '../../../src/common/errors.ts';
 import type { RunningGateway } from '../../../src/gateway/contract.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { openRaw } from '../../member/remote/raw-peer.ts';
 import { Rig } from '../rig.ts';
 
@@ -61,7 +62,7 @@ describe('a gateway', () => {
         (error: ProtogateError) => error.code,
       );
       codes.add(await code);
-      ended = await Promise.race([done.then(() => true), sleep(10, false)]);
+      ended = await Promise.race([done.then(() => true), elapse(10, 'the pace of the load').then(() => false)]);
     }
     return codes;
   };
@@ -80,10 +81,19 @@ describe('a gateway', () => {
     assert.equal(self(gateway)?.address, address, 'keeps its address');
   });
 
-  it('ignores a block list from a node that is not a member, even if the node pretends to be a member', async () => {
+  it('ignores a block list from a node that is not a member, even if the node pretends to be a member', async (t) => {
     const [gateway, other] = gateways as [RunningGateway, RunningGateway];
     const { id, address } = self(gateway) as { id: string; address: string };
     const accusers = [{ id: 'stranger', address: '127.0.0.1:1' }, self(other) as { id: string; address: string }];
+    // The gateway asks the member for confirmation, in a connection of its own.
+    let answers = 0;
+    const port = Number(self(other)?.address.split(':')[1]);
+    const onSocket = (message: unknown) => {
+      const { socket } = message as { socket: Socket };
+      socket.once('connect', () => socket.remotePort === port && socket.once('close', () => answers++));
+    };
+    subscribe('net.client.socket', onSocket);
+    t.after(() => unsubscribe('net.client.socket', onSocket));
     for (const accuser of accusers) {
       const connection = Buffer.concat([field(0x0a, accuser.id), field(0x12, accuser.address), field(0x1a, id)]);
       const peer = openRaw(address);
@@ -91,8 +101,7 @@ describe('a gateway', () => {
       await eventually(() => peer.frames.length === 1);
       peer.cancel();
     }
-    // The gateway asks the member for confirmation. This takes some milliseconds.
-    await sleep(500);
+    await eventually(() => answers > 0);
     assert.equal(self(gateway)?.id, id);
   });
 });

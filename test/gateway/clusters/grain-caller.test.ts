@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type NatsConnection as Client, connect } from 'nats';
@@ -28,6 +27,7 @@ import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../../src/member/actor/index.ts';
 import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
+import { elapse } from '../../elapse.ts';
 import { startInProcess, staticMembership } from '../in-process.ts';
 import { callerOf, hosting, noFederation } from '../kinds.ts';
 import { grainBridge } from '../nats-api/echo-client.ts';
@@ -249,7 +249,8 @@ it('waits until this process is a member, and counts the time of the wait', asyn
       get status() {
         return { ready: cluster.joined, detail: 'not a member yet' };
       },
-      whenJoined: (timeoutMs: number) => Promise.race([once(joining, 'joined').then(() => true), sleep(timeoutMs, false)]),
+      whenJoined: (timeoutMs: number) =>
+        Promise.race([once(joining, 'joined').then(() => true), elapse(timeoutMs, 'the time limit of the call').then(() => false)]),
       join: () => {
         cluster.joined = true;
         joining.emit('joined');
@@ -274,7 +275,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
   await assert.rejects(call(grain('Cart'), 50), { code: 'UNREACHABLE', message: 'java: not a member yet' });
   await assert.rejects(call({ topic: 't', membership: 'java' }, 50), { code: 'UNREACHABLE', message: 'java: not a member yet' });
   const waiting = [call(grain('Cart')), call({ topic: 't', membership: 'java' })];
-  setTimeout(java.join, 100);
+  setImmediate(java.join);
   for (const each of waiting) await assert.rejects(each, { code: 'TIMEOUT' });
   assert.equal(deadlines.length, 3);
   java.cluster.joined = false;

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer, eventually, freePort, skipWithout } from '../../../src/kit/testkit/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import { ConsulProxy, type Fault as ConsulReply } from '../../member/providers/consul-proxy.ts';
@@ -143,7 +142,11 @@ export const CONSUL_FAULTS: readonly Fault[] = [
       await system.register(cluster, Number(address.split(':')[1]), { id, Check: { CheckID: id, TTL: '200ms' } });
       const timer = setInterval(() => system.put(`agent/check/pass/${id}`).catch(() => {}), 500);
       system.after(() => clearInterval(timer));
-      await sleep(2000);
+      const changes = new Set<number>();
+      await eventually(async () => {
+        const [check] = (await (await fetch(`${system.consul.url}/v1/health/checks/${cluster}`)).json()) as [{ ModifyIndex: number }];
+        return changes.add(check.ModifyIndex).size >= 8;
+      });
       return system.config([system.membership(cluster)]);
     },
   },
@@ -155,7 +158,6 @@ export const CONSUL_FAULTS: readonly Fault[] = [
       const cluster = system.name();
       await system.register(cluster, 1, { Check: { CheckID: 'crashed', TTL: '100ms' } });
       await system.put('agent/check/pass/crashed');
-      await sleep(200);
       const isExpired = async () =>
         (await (await fetch(`${system.consul.url}/v1/health/service/${cluster}`)).text()).includes('TTL expired');
       await eventually(isExpired);

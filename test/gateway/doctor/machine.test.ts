@@ -12,6 +12,7 @@ import { readCpuLimit } from '../../../src/gateway/doctor/cpu-limit.ts';
 import { examine } from '../../../src/gateway/doctor/doctor.ts';
 import { clockDifference, describeCpuLimit, describePause, examineRelease, machineChecks } from '../../../src/gateway/doctor/machine.ts';
 import { makeCertificate, noOpenssl } from '../../certificate.ts';
+import { elapse } from '../../elapse.ts';
 import { diagnose } from './diagnose.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'protogate-machine-'));
@@ -33,7 +34,7 @@ it('PG102 finds a blocked event loop, but accepts short pauses and those of the 
   assert.match((await examine(running, check)).checks[0]!.detail!, /has just started/);
   uptime.mock.mockImplementation(() => 31);
   const examined = examine(running, check);
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await elapse(100, 'several samples of the event loop monitor, before the block');
   for (const end = performance.now() + 1100; performance.now() < end; );
   const [finding] = (await examined).checks;
   assert.match(finding!.title, /handled nothing for \d{4,} ms/);

@@ -3,14 +3,13 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import type { WhereOptions } from '../../../src/gateway/api/cluster-client.ts';
 import type { RunningGateway } from '../../../src/gateway/contract.ts';
 import type { DoctorReport } from '../../../src/gateway/doctor/check.ts';
 import { loadHosted } from '../../../src/gateway/hosting/host-module.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { work } from '../greeter-module.ts';
+import { active, work } from '../greeter-module.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
 import { Rig } from '../rig.ts';
 
@@ -80,7 +79,8 @@ describe('kinds hosted by a gateway', () => {
     const reply = greet('slow', 'go');
     await started;
     const drained = host.drain();
-    await sleep(300);
+    // Now nothing else keeps the gateway in the C# cluster.
+    await eventually(() => assert.deepEqual([...active], ['Greeter/slow']));
     const { csharp } = host.status().memberships;
     assert.equal(csharp?.ready, true, csharp?.detail);
     work.emit('finish');

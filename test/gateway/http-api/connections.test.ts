@@ -1,10 +1,12 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { Connections } from '../../../src/gateway/http-api/connections.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { ask } from './raw.ts';
 import { startHttpApi } from './start-http-api.ts';
 
@@ -39,16 +41,12 @@ async function open(test: TestContext, options: Parameters<typeof startHttpApi>[
   return { ...api, clients, dial };
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 describe('HTTP connections', { timeout: 60_000 }, () => {
   for (const [behaviour, bytes] of Object.entries(IDLE_CLIENTS))
     it(`are accepted while a thousand other clients ${behaviour}`, async (test) => {
       const { url, clusters, dial, clients } = await open(test);
       const call = dial(`${POST.replace('Say', 'Wait')}Content-Length: 0\r\n\r\n`);
-      await until(() => clusters.calls.length === 1);
+      await eventually(() => clusters.calls.length === 1);
       for (let i = 0; i < CLIENTS; i++) (await dial(bytes)).resume();
       assert.equal((await ask(url, 'GET /livez HTTP/1.1', ['Host: x'])).status, 200);
       const headers = ['Host: x', 'Content-Type: application/json', 'Content-Length: 2'];
@@ -56,14 +54,14 @@ describe('HTTP connections', { timeout: 60_000 }, () => {
       // The oldest connection stays open because its call is in flight.
       clusters.release();
       assert.match(String(await once(await call, 'data')), /^HTTP\/1\.1 200/);
-      await until(() => clients.filter(({ closed }) => !closed).length <= MAX_IN_FLIGHT + 1024);
+      await eventually(() => clients.filter(({ closed }) => !closed).length <= MAX_IN_FLIGHT + 1024);
     });
 
   it('are accepted for health checks while the gateway is at its limit of calls', async (test) => {
     const { url, clusters, dial } = await open(test);
     for (let i = 0; i < MAX_IN_FLIGHT; i++) await dial(`${POST.replace('Say', 'Wait')}Content-Length: 0\r\n\r\n`);
     // A single actor gets at most two thirds of the capacity.
-    await until(() => clusters.calls.length === 14);
+    await eventually(() => clusters.calls.length === 14);
     for (let i = 0; i < CLIENTS; i++) await dial('');
     for (const path of ['/livez', '/readyz']) assert.equal((await ask(url, `GET ${path} HTTP/1.1`, ['Host: x'])).status, 200);
     assert.equal((await ask(url, 'GET /v1/grains/Echo/r HTTP/1.1', ['Host: x'])).status, 429);
@@ -75,7 +73,7 @@ describe('HTTP connections', { timeout: 60_000 }, () => {
     const count = 25;
     const clients: Socket[] = [];
     for (let i = 0; i < count; i++) clients.push((await dial(`${POST.replace('Say', 'Large')}Content-Length: 0\r\n\r\n`)).pause());
-    await until(() => clusters.calls.length === count);
+    await eventually(() => clusters.calls.length === count);
     const bytesRead = await Promise.all(
       clients.map(async (client) => {
         client.resume().end();
@@ -92,16 +90,16 @@ describe('HTTP connections', { timeout: 60_000 }, () => {
     const { dial, clients } = await open(test, { maxPayloadBytes: size });
     const [count, maxOpen] = [200, 128];
     for (let i = 0; i < count; i++) await dial(`${POST}Content-Length: ${size}\r\n\r\n${' '.repeat(size - 1)}`);
-    await until(() => clients.filter(({ closed }) => closed).length >= count - maxOpen);
+    await eventually(() => clients.filter(({ closed }) => closed).length >= count - maxOpen);
     assert.ok(process.memoryUsage().arrayBuffers < 2 * maxOpen * size);
   });
 
   it('abort their pipelined calls when the client disconnects', async (test) => {
     const { clusters, dial } = await open(test, { maxInFlight: 100 });
     const client = await dial(`${POST.replace('Say', 'Wait')}Content-Length: 0\r\n\r\n`.repeat(16));
-    await until(() => clusters.calls.length === 16);
+    await eventually(() => clusters.calls.length === 16);
     client.destroy();
-    await until(() => clusters.aborted.length === 16);
+    await eventually(() => clusters.aborted.length === 16);
   });
 
   it('are closed when the headers of pipelined requests take too much memory', () => {

@@ -1,4 +1,5 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
@@ -12,6 +13,7 @@ import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
 import { headersOf } from '../../../src/gateway/http-api/grain-request.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
 import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { startHttpApi } from './start-http-api.ts';
 
 const { http, clusters, registry, state, url } = await startHttpApi();
@@ -33,14 +35,6 @@ async function send(method: string, path: string, headers: Record<string, string
   let text = '';
   for await (const chunk of response) text += chunk;
   return { status: response.statusCode, headers: response.headers, text };
-}
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 10_000;
-  while (!(await condition())) {
-    assert.ok(Date.now() < deadline, 'the condition is not true after 10 s');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 
 describe('HTTP API: calls', () => {
@@ -219,7 +213,7 @@ describe('HTTP API: calls', () => {
     const { http: small, clusters: slow, url: base } = await startHttpApi({ maxInFlight: 2 });
     const post = (method: string) => fetch(`${base}/v1/grains/Echo/r/${method}`, { method: 'POST', headers: json, body: '{}' });
     const waiting = [post('Wait'), post('Wait')];
-    await until(() => slow.calls.length === 2);
+    await eventually(() => slow.calls.length === 2);
     const rejected = await post('Say');
     assert.deepEqual(
       [rejected.status, await rejected.json()],
@@ -246,7 +240,7 @@ describe('HTTP API: calls', () => {
       const { status } = await fetch(`${base}/v1/grains/Echo/${i}/Wait`, { method: 'POST', headers, body: '{}' });
       if (status === 429) rejected++;
     });
-    await until(() => slow.calls.length + rejected === 10);
+    await eventually(() => slow.calls.length + rejected === 10);
     assert.ok(rejected >= 5);
     slow.release();
     await Promise.all(waiting);
@@ -257,10 +251,10 @@ describe('HTTP API: calls', () => {
     const request = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/v1/grains/Echo/disconnecting/Wait', headers: json });
     request.on('error', () => {});
     request.end('{}');
-    await until(() => clusters.calls.some((call) => call.identity === 'disconnecting'));
+    await eventually(() => clusters.calls.some((call) => call.identity === 'disconnecting'));
     request.destroy();
-    await until(() => clusters.aborted.includes('disconnecting'));
-    await until(async () => (await registry.metrics()).includes('code="CANCELLED"'));
+    await eventually(() => clusters.aborted.includes('disconnecting'));
+    await eventually(async () => (await registry.metrics()).includes('code="CANCELLED"'));
   });
 });
 
@@ -406,7 +400,7 @@ describe('HTTP API: connections', () => {
     const keptAlive = await fetch(`${base}/livez`);
     await keptAlive.text();
     const inFlight = fetch(`${base}/v1/grains/Echo/r/Wait`, { method: 'POST', headers: json, body: '{}' });
-    await until(() => slow.calls.length === 1);
+    await eventually(() => slow.calls.length === 1);
     let drained = false;
     const drain = draining.drain().then(() => {
       drained = true;
@@ -431,7 +425,7 @@ describe('HTTP API: connections', () => {
       text += chunk;
     });
     socket.write(call);
-    await until(() => slow.calls.length === 1);
+    await eventually(() => slow.calls.length === 1);
     const drain = draining.drain();
     socket.write(call);
     // The server runs in this process. After 50 turns of the event loop it has read the second call.
@@ -446,10 +440,10 @@ describe('HTTP API: connections', () => {
     const { http: closing, clusters: slow, url: base } = await startHttpApi();
     const inFlight = fetch(`${base}/v1/grains/Echo/r/Wait`, { method: 'POST', headers: json, body: '{}' });
     const failed = assert.rejects(inFlight);
-    await until(() => slow.calls.length === 1);
+    await eventually(() => slow.calls.length === 1);
     await closing.close();
     await closing.close();
     await failed;
-    await until(() => slow.aborted.length === 1);
+    await eventually(() => slow.aborted.length === 1);
   });
 });

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type {
   ActivationInfo,
@@ -32,7 +32,7 @@ export class MemoryClient implements ClusterClient {
       case 'Fail':
         throw new ProtogateError('GRAIN_FAILED', 'the grain rejected the call');
       case 'FailLater':
-        await sleep(1);
+        await nextTurn();
         throw new ProtogateError('GRAIN_FAILED', 'the grain rejected the call');
       case 'Slow':
         throw new ProtogateError('TIMEOUT', 'no answer within the deadline');

@@ -149,7 +149,7 @@ describe('HTTPS', { skip: noOpenssl }, () => {
     assert.match(untrusting.stderr, /set the CA certificate with --ca/);
     assert.match((await run(['members', '--ca', join(folder, 'none')], { env })).stderr, /cannot read the CA certificate: ENOENT/);
     const call = run(['call', 'Echo', 'r', 'Wait', '--ca', cert], { env });
-    while (clusters.calls.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await eventually(() => clusters.calls.length > 0);
     const drained = http.drain();
     clusters.release();
     assert.equal((await call).code, 0);

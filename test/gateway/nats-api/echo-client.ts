@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isApiErrorCode, ProtogateError } from '../../../src/common/errors.ts';
 import type { LogFields, Logger } from '../../../src/common/logger.ts';
 import { CallCapacity } from '../../../src/gateway/api/call-capacity.ts';
@@ -14,6 +13,7 @@ import type {
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { grainCalls } from '../../../src/gateway/nats-api/grain-calls.ts';
 import { RequestBridge, type RequestBridgeOptions } from '../../../src/gateway/nats-api/request-bridge.ts';
+import { elapse } from '../../elapse.ts';
 
 /** The call as JSON, without its body. */
 export type Echo = Omit<GrainCall, 'body'> & Partial<Pick<ActorCall, 'actor'>> & { readonly text: string };
@@ -44,7 +44,7 @@ export class EchoClient implements ClusterClient {
     switch ('kind' in call ? call.method : '') {
       case 'Wait': {
         const deadlineMs = call.timeoutMs ?? 5000;
-        await sleep(Math.min(Number(text), deadlineMs));
+        await elapse(Math.min(Number(text), deadlineMs), 'a slow actor');
         if (Number(text) > deadlineMs) throw new ProtogateError('TIMEOUT', `no answer within ${deadlineMs} ms`);
         break;
       }

@@ -1,10 +1,11 @@
 // Two gateways share a topic. A frozen gateway keeps its connections, and finds old messages in them when it continues.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EncodedMessage } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -38,7 +39,7 @@ it('a gateway takes over a topic from one that is frozen, killed or refused by N
   const over = new AbortController();
   rig.after(() => over.abort());
   const publishing = (async () => {
-    for (; !over.signal.aborted; await sleep(PUBLISH_EVERY_MS)) {
+    for (; !over.signal.aborted; await elapse(PUBLISH_EVERY_MS, 'the pace of the load')) {
       const name = String(copies.push(0) - 1);
       await publisher.pubSub.publish(topic, new EncodedMessage(TYPE, Buffer.from(`\n${String.fromCharCode(name.length)}${name}`)));
     }
@@ -47,7 +48,7 @@ it('a gateway takes over a topic from one that is frozen, killed or refused by N
   const published = () =>
     eventually(async () => {
       const from = copies.length;
-      await sleep(1000);
+      await elapse(1000, 'a second of the load');
       const to = copies.length;
       await eventually(() => assert.ok(copies.slice(from, to).every((count) => count === 1)), { timeoutMs: 500 });
     }, PATIENT);
@@ -68,7 +69,7 @@ it('a gateway takes over a topic from one that is frozen, killed or refused by N
   await limited.stop();
   first.process.signal('SIGSTOP');
   // The signal takes a moment.
-  await sleep(50);
+  await eventually(() => execFileSync('ps', ['-o', 'state=', '-p', String(first.process.pid)], { encoding: 'utf8' }).startsWith('T'));
   await takeover('frozen');
   await published();
   first.process.signal('SIGCONT');

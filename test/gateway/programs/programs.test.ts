@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { pack, unpack } from 'msgpackr';
 import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
 import { HelloRequestSchema, HelloResponseSchema } from '../../../demo/gen/hello_pb.ts';
 import { type Cluster, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { failing } from '../demo-kinds.ts';
 import { metricsOf } from '../in-process.ts';
 import { natsHeaders, Rig } from '../rig.ts';
@@ -417,8 +417,7 @@ describe('gateways with programs', { concurrency: true }, () => {
     const call = HelloClient.of(client, 'a').sayHello({}, { timeoutMs: 60_000 });
     const request = await program.next();
     const drained = gateway.drain();
-    // Other actors have 3 s. Nothing shows that this time has passed.
-    await sleep(4000);
+    await elapse(4000, 'the program needs longer than the 3 s that other actors have');
     assert.equal(client.members.length, 1);
     request.reply({ message: 'Hi' });
     assert.equal((await call).message, 'Hi');

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { after, afterEach, before, beforeEach, describe, it, mock } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { connect, headers, type KV, type NatsConnection } from 'nats';
@@ -19,6 +18,7 @@ import { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
 import type { RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
 import { Rig } from '../rig.ts';
 
@@ -223,7 +223,7 @@ describe('changed schemas', () => {
       await retrying.ready(AbortSignal.timeout(PATIENT.timeoutMs));
       assert.ok(retrying.current.message('A'));
       await retrying.setBucket(bucket({ 'a.proto': Buffer.from('nonsense') }));
-      await setTimeout(100);
+      await elapse(100, 'ten times retryMs');
       assert.equal(attempts, 4);
       retrying.close();
     });
@@ -234,7 +234,7 @@ describe('changed schemas', () => {
       const delay = monitorEventLoopDelay({ resolution: 10 });
       delay.enable();
       const done = live.setBucket(bucket({ 'slow.proto': Buffer.from(`syntax = "proto3"; message Slow { ${fields} }`) }));
-      await setTimeout(2000);
+      await elapse(2000, 'the compiler works');
       live.close();
       await done;
       assert.ok(delay.max < 1e9, `${delay.max / 1e6} ms`);

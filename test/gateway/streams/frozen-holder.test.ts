@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type GatewayProcess } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { ledgerCodec, openStore } from '../../soak/ledger.ts';
 import { metricOf } from '../in-process.ts';
 import { Rig } from '../rig.ts';
@@ -55,7 +55,7 @@ it('an ordered stream loses no message and keeps its order if the gateway with t
   const over = new AbortController();
   rig.after(() => over.abort());
   const publishing = (async () => {
-    for (; !over.signal.aborted; await sleep(PUBLISH_EVERY_MS)) await publish();
+    for (; !over.signal.aborted; await elapse(PUBLISH_EVERY_MS, 'the pace of the load')) await publish();
   })();
 
   await eventually(async () => (await acked(holder)) > 0, PATIENT);
@@ -68,7 +68,7 @@ it('an ordered stream loses no message and keeps its order if the gateway with t
   holder.process.signal('SIGCONT');
   for (let i = 0; i < 10; i++) {
     await burst(BURST / 10);
-    await sleep(10);
+    await elapse(10, 'the pace of the bursts');
   }
   // When the gateway replies again, it has noticed that its lease expired.
   const before = await eventually(() => acked(holder), PATIENT);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { AckPolicy, nanos } from 'nats';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { unlessAborted } from '../../../src/common/waiting.ts';
 import type { StreamLease } from '../../../src/gateway/streams/stream-consumer.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
+import { elapse } from '../../elapse.ts';
 import { type RigOptions, StreamClient, StreamRig } from './stream-rig.ts';
 
 type Made = ReturnType<StreamRig['make']>;
@@ -32,7 +32,7 @@ it('an ordered stream keeps the order of each key when its gateway is disconnect
   // The ack wait is longer than the lease, so the messages of the first gateway are delivered again after newer ones.
   const config = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ack_wait: nanos(9000) };
   await rig.manager.consumers.add('ORDERS', { ...config, max_ack_pending: maxInFlight });
-  const clients = [new StreamClient(() => new Promise(() => {})), new StreamClient(() => sleep(2))] as const;
+  const clients = [new StreamClient(() => new Promise(() => {})), new StreamClient(() => elapse(2, 'a slow actor'))] as const;
   const first = await rig.open({ clusters: clients[0], ordered: true, maxInFlight, leaseMs: 2000 });
   await eventually(() => assert.match(first.ingestion.status().detail, /^pulls/));
   const second = await rig.open({ clusters: clients[1], ordered: true, maxInFlight, leaseMs: 2000 });
@@ -57,7 +57,7 @@ it('an ordered stream keeps the order of each key when its gateway is disconnect
 
 it('an ordered stream keeps the order of each key when a frozen gateway wakes up and still pulls', async () => {
   const keys = 7;
-  const clients = [new StreamClient(), new StreamClient(() => sleep(2))] as const;
+  const clients = [new StreamClient(), new StreamClient(() => elapse(2, 'a slow actor'))] as const;
   const leases = [new ManualLease(), new ManualLease()] as const;
   const [first, second] = clients.map((clusters, i) => rig.make({ clusters, durable: 'thawed', lease: leases[i]! })) as [Made, Made];
   for (const { ingestion } of [first, second]) {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { AckPolicy, nanos, StorageType } from 'nats';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
+import { elapse } from '../../elapse.ts';
 import { fail, StreamClient, StreamRig } from './stream-rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -62,7 +62,7 @@ describe('stream ingestion', () => {
       ack_wait: nanos(1000),
       max_ack_pending: 64,
     });
-    const clusters = new StreamClient(() => sleep(6000));
+    const clusters = new StreamClient(() => elapse(6000, 'six times the ack wait'));
     const { ingestion } = await rig.open({ clusters });
     await rig.publish('a', 'slow');
     await handled();
@@ -162,7 +162,7 @@ describe('stream ingestion', () => {
       });
 
       it('limits the messages in flight to maxInFlight', async () => {
-        const clusters = new StreamClient(() => sleep(2));
+        const clusters = new StreamClient(() => elapse(2, 'a slow actor'));
         const { ingestion } = await rig.open({ clusters, ordered, maxInFlight: 16 });
         let maxSeen = 0;
         const watching = setInterval(() => {
@@ -177,7 +177,7 @@ describe('stream ingestion', () => {
       });
 
       it('continues after the server was killed, and repeats no call', async () => {
-        const clusters = new StreamClient(() => sleep(5));
+        const clusters = new StreamClient(() => elapse(5, 'a slow actor'));
         const { ingestion } = await rig.open({ clusters, ordered });
         await Promise.all(texts(1000).map((text) => rig.publish(`key-${Number(text) % 10}`, text)));
         await eventually(() => assert.ok(clusters.calls.length > 200, 'in progress'), PATIENT);
@@ -251,7 +251,7 @@ describe('stream ingestion', () => {
     const HANGING = 60;
     const hanging = async ({ identity }: { readonly identity: string }) => {
       if (identity !== 'hangs') return;
-      await sleep(50);
+      await elapse(50, 'the time limit of the call');
       fail('TIMEOUT');
     };
     const options = { ordered: true, deadLetter: 'ORDERS_DLQ', maxInFlight: 16 };
@@ -404,7 +404,7 @@ describe('stream ingestion', () => {
   });
 
   it('shares an unordered stream with other gateways', async () => {
-    const clients = [new StreamClient(() => sleep(1)), new StreamClient(() => sleep(1))];
+    const clients = [new StreamClient(() => elapse(1, 'a slow actor')), new StreamClient(() => elapse(1, 'a slow actor'))];
     for (const clusters of clients) await rig.open({ clusters });
     await Promise.all(texts(500).map((text) => rig.publish('a', text)));
     await handled();

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { headers } from 'nats';
 import type { DeadLetter, DeadLetterSummary } from '../../../src/gateway/api/dead-letters.ts';
 import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.ts';
 import { type Context, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
+import { elapse } from '../../elapse.ts';
 import { metricOf } from '../in-process.ts';
 import { natsHeaders, Rig } from '../rig.ts';
 
@@ -122,7 +122,7 @@ describe('a gateway with a stream and its dead letters', () => {
     const waits = ({ message }: { message: string }) => /^messages wait: .*no actor of hello\.Moody replies/.test(message);
     await eventually(() => logger.lines.some(waits), PATIENT);
     // Wake the actors between two attempts of the first nine messages, which have only one attempt left: 5 to 6 s after the log line.
-    await sleep(5500);
+    await elapse(5500, 'the actors are silent');
     await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: natsHeaders({ 'Grain-Type': 'hello.HelloRequest' }) });
     await eventually(async () => assert.equal(await metric('acked_total'), 20), PATIENT);
     assert.equal(await metric('dead_lettered_total'), 2);

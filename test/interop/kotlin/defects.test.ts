@@ -1,11 +1,12 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage, MessageEnvelope, PID, Props, Terminated, Watch } from '../../../src/member/actor/index.ts';
 import { MessageRefused } from '../../../src/member/remote/events.ts';
+import { elapse } from '../../elapse.ts';
 import { LinesLogger } from '../../member/providers/lines-logger.ts';
 import { add, decode, encode, joinClassic, locate, OpenTransport, startKotlinNode, TYPES } from './classic-cluster.ts';
 import { HELLO_PROTO, KotlinCodec } from './kotlin-codec.ts';
@@ -120,7 +121,7 @@ describe('rows 2 and 3: a Kotlin node loses all messages after its stream has en
     const cluster = await joinClassic(t, [node], { remote: { silentConnectionMs: 500 } });
     const ask = () => node.ask(cluster.address, 'Echo/a', 'hello.Add', { delta: 7 }, { timeoutMs: 2000 });
     assert.deepEqual(await ask(), reply[0]);
-    await sleep(1000);
+    await elapse(1000, 'twice silentConnectionMs');
     assert.deepEqual(await ask(), reply[0]);
   });
 });
@@ -278,7 +279,7 @@ test('row 11: a Kotlin node sends the address nonhost, and nobody can reply to i
 test('row 12: a Kotlin node closes the connection at the third ping, so no pings are sent', async (t) => {
   const { node, cluster } = await start(t);
   assert.equal(await add(cluster, 'a'), 1);
-  await sleep(500);
+  await elapse(500, 'the stream is idle');
   assert.equal(await add(cluster, 'a'), 2);
   assert.deepEqual(node.failedStreams, []);
 });

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type ClientDuplexStream, credentials, Metadata, status } from '@grpc/grpc-js';
+import { elapse } from '../../elapse.ts';
 import type { Delivery, KotlinCodec, Pid } from './kotlin-codec.ts';
 
 const MAX_BATCH = 1000;
@@ -72,7 +72,7 @@ export class KotlinEndpoint {
       try {
         await this.#connect();
       } catch {
-        await sleep(RETRY_MS);
+        await elapse(RETRY_MS, 'the backoff of a Kotlin node');
       }
     }
   }

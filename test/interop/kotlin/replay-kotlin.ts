@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   Client,
   type ClientDuplexStream,
@@ -123,7 +123,11 @@ export class KotlinReplay {
       else if (line.kotlin === 'event') await this.#expectEvent(line);
       else if (line.js !== undefined) await this.#act(line.js);
     }
-    await sleep(50);
+    // A message over a new connection arrives after the frames that the node has sent before.
+    const barrier = new JsNode();
+    await barrier.listen();
+    this.#node.tell(`127.0.0.1:${barrier.port}`, 'barrier', 'hello.Add', { delta: 1 });
+    await eventually(() => barrier.frames.length > 0).finally(() => barrier.kill());
     assert.deepEqual(this.#js.frames.slice(this.#frames), [], 'frames that are not in the recording');
     assert.deepEqual(this.#node.terminated.slice(this.#terminated), []);
     for (const { stream } of this.#calls.values()) stream.cancel();

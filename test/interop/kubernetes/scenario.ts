@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { chooseSome } from '../../chosen.ts';
+import { elapse } from '../../elapse.ts';
 import { type ApiServer, type Json, setPodVariables } from '../../kubernetes/api-server.ts';
 import { type Dialect, type PodGateway, type PodProcess, skipWithoutMembers, startGateway, startMember } from '../../kubernetes/members.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
@@ -99,7 +99,7 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       const earlier = new Set(logs());
       const load = new Load(everyone(), 10);
       server.freeze();
-      await sleep(60_000);
+      await elapse(60_000, 'the API server is frozen');
       server.resume();
       await endLoad(load, (text) => t.diagnostic(text));
       for (const gateway of [...gateways, client]) assert.deepEqual(await listedIds(gateway), ids);

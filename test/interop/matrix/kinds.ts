@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { FailingGrainBase } from '../../../demo/gen/hello_grain.ts';
 import {
   type Actor,
@@ -11,6 +10,7 @@ import {
   Started,
   Stopped,
 } from '../../../src/index.ts';
+import { elapse } from '../../elapse.ts';
 import type { ActivationEvent } from './activation-log.ts';
 import { helloResponse, textOf } from './hello.ts';
 
@@ -32,7 +32,7 @@ class Greeter implements Actor {
     if (message instanceof Started) this.#reportEvent('started');
     else if (message instanceof Stopped) this.#reportEvent('stopped');
     else if (message instanceof EncodedMessage && message.typeName === 'hello.HelloRequest') {
-      await sleep(1);
+      await elapse(1, 'a slow actor');
       ctx.respond(helloResponse(`${this.#init.cluster.address} received ${textOf(message)}`));
     }
   }

@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 export interface Caller {
   readonly name: string;
   /** Requests per second. */
@@ -52,7 +50,7 @@ export class Load {
   /** Stops sending and waits for pending requests. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    while (this.#pending.size > 0) await Promise.race([Promise.all(this.#pending), sleep(100)]);
+    await Promise.all(this.#pending);
   }
 
   toString(): string {

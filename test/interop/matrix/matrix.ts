@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { FailingClient } from '../../../demo/gen/hello_grain.ts';
 import { type Cluster, GrainError, type PID, Props, Terminated } from '../../../src/index.ts';
 import { eventually, type Peer, skipWithout } from '../../../src/kit/testkit/index.ts';
+import { type Context, Touch } from '../../../src/member/actor/index.ts';
 import { chooseSome } from '../../chosen.ts';
+import { elapse } from '../../elapse.ts';
 import { describeOverlaps } from './activation-log.ts';
 import { ClusterFixture, stateOf, type Variant } from './cluster-fixture.ts';
 import type { Host } from './host.ts';
@@ -99,8 +100,7 @@ export function matrix(name: VariantName): void {
       await fixture.ask('TsGreeter', 'watched');
       const ours = await placeOf(fixture.caller, 'TsGreeter', 'watched');
       const mark = peer.mark;
-      await peer.call('watch', { address: ours.address, id: ours.id });
-      await sleep(200);
+      await peerWatches(peer, ours);
       await peer.call('kill', { address: ours.address, id: ours.id, poison: true });
       await peer.waitFor('terminated', ({ who }) => idOf(who) === ours.id, { from: mark, ...TIMEOUT });
       // The next call activates the actor again.
@@ -108,8 +108,7 @@ export function matrix(name: VariantName): void {
 
       await fixture.ask('Hello', 'watched');
       const theirs = await placeOf(fixture.caller, 'Hello', 'watched');
-      const ended = watch(fixture.caller, theirs);
-      await sleep(200);
+      const ended = await watch(fixture.caller, theirs);
       await peer.call('kill', { address: theirs.address, id: theirs.id, poison: true });
       await eventually(() => ended.length === 1, TIMEOUT);
       assert.match(await fixture.ask('Hello', 'watched'), /Hello watched/);
@@ -122,17 +121,17 @@ export function matrix(name: VariantName): void {
       const guests: Cluster[] = [];
       for (let i = 0; i < 3; i++) {
         guests.push(await fixture.addGuest());
-        await sleep(PHASE_MS / 4);
+        await elapse(PHASE_MS / 4, 'the pace of the joins');
       }
       const joined = await fixture.waitForSteadyState();
-      await sleep(PHASE_MS);
+      await elapse(PHASE_MS, 'a phase of the load');
       const leaving = Date.now();
       await fixture.removeGuest(guests.pop()!);
       await fixture.waitForConsensus();
       // Two hosts leave at the same time. Some identities of each host would move to the other host, which is leaving too.
       await Promise.all(guests.map((guest) => fixture.removeGuest(guest)));
       const left = await fixture.waitForSteadyState();
-      await sleep(PHASE_MS);
+      await elapse(PHASE_MS, 'a phase of the load');
       await load.stop();
       report(t, load, fixture, retries);
       t.diagnostic(`while joining: ${describeOverlaps(await fixture.overlaps(began, joined))}`);
@@ -145,7 +144,7 @@ export function matrix(name: VariantName): void {
     it(`no request fails during a rolling restart of three hosts at ${REQUESTS_PER_SECOND} requests per second`, async (t) => {
       const retries = [fixture.caller.requestRetries, fixture.timeouts] as const;
       const load = new Load('rolling', callers(REQUESTS_PER_SECOND));
-      await sleep(PHASE_MS / 2);
+      await elapse(PHASE_MS / 2, 'a phase of the load');
       const began = Date.now();
       for (const host of fixture.hosts) {
         const exit = await host.stop();
@@ -154,7 +153,7 @@ export function matrix(name: VariantName): void {
         await fixture.waitForConsensus();
       }
       const settled = await fixture.waitForSteadyState();
-      await sleep(PHASE_MS);
+      await elapse(PHASE_MS, 'a phase of the load');
       await load.stop();
       report(t, load, fixture, retries);
       t.diagnostic(`restarted within ${settled - began} ms: ${describeOverlaps(await fixture.overlaps(began, settled))}`);
@@ -171,10 +170,9 @@ export function matrix(name: VariantName): void {
         const affected = identities.filter((identity) => places.get(identity) === host.address);
         assert.notEqual(affected.length, 0);
         const watched = await placeOf(fixture.caller, 'TsGreeter', affected[0]!);
-        const ended = watch(fixture.caller, watched);
+        const ended = await watch(fixture.caller, watched);
         const mark = peer.mark;
-        await peer.call('watch', { address: watched.address, id: watched.id });
-        await sleep(200);
+        await peerWatches(peer, watched);
 
         const killed = await host.kill();
         const recoveryByPeer = async () => {
@@ -206,8 +204,7 @@ export function matrix(name: VariantName): void {
         const places = await each(identities, (identity) => placeOf(fixture.caller, 'Hello', identity));
         const affected = identities.filter((identity) => places.get(identity)!.address === address);
         assert.notEqual(affected.length, 0);
-        const ended = watch(fixture.caller, places.get(affected[0]!)!);
-        await sleep(200);
+        const ended = await watch(fixture.caller, places.get(affected[0]!)!);
 
         const killed = Date.now();
         await victim.kill9();
@@ -294,16 +291,23 @@ async function placeOf(cluster: Cluster, kind: string, identity: string): Promis
   return pid;
 }
 
-/** Watches `pid`. The returned array contains the Terminated messages received so far. */
-function watch(cluster: Cluster, pid: PID): readonly Terminated[] {
+/** Watches `pid`, and resolves when its member has the watch. The returned array contains the Terminated messages received so far. */
+async function watch({ system }: Cluster, pid: PID): Promise<readonly Terminated[]> {
   const received: Terminated[] = [];
-  cluster.system.root.spawn(
-    Props.fromFunction((ctx) => {
-      if (ctx.message instanceof Terminated) received.push(ctx.message);
-      else ctx.watch(pid);
-    }),
-  );
+  await new Promise<void>((resolve) => {
+    const receive = (ctx: Context) => (ctx.message instanceof Terminated ? void received.push(ctx.message) : resolve(ctx.watch(pid)));
+    system.root.spawn(Props.fromFunction(receive));
+  });
+  // This request arrives behind the watch.
+  await system.root.requestAsync(pid, new Touch(), TIMEOUT);
   return received;
+}
+
+/** Lets a peer watch an actor of the kind TsGreeter, and resolves when its member has the watch. */
+async function peerWatches(peer: Peer, { address, id }: PID): Promise<void> {
+  await peer.call('watch', { address, id });
+  // This request arrives behind the watch.
+  await peer.call('ask', { address, id, type: 'hello.HelloRequest', json: { name: 'watched' }, ...TIMEOUT });
 }
 
 /** Calls each identity until it replies. Returns the time from `since` until all have replied. */

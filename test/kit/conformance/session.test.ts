@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { after, before, describe, it, mock } from 'node:test';
 import { ExpectedFailures } from '../../../src/kit/conformance/expected.ts';
 import { formatCase, unexpectedIn } from '../../../src/kit/conformance/report.ts';
 import { Runner } from '../../../src/kit/conformance/runner.ts';
@@ -84,11 +83,8 @@ describe('a node that others have started', () => {
     };
     const port = await freePort();
     let peer = await start(port);
-    const runner = new Runner(await runningTarget({ cluster, consulUrl: consul.url }), {
-      ...options,
-      destructive: true,
-      hasContract: true,
-    });
+    const target = await runningTarget({ cluster, consulUrl: consul.url });
+    const runner = new Runner(target, { ...options, destructive: true, hasContract: true });
     const [scenario] = cases('cluster/0.2/pub-sub-delivery');
     try {
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
@@ -96,9 +92,10 @@ describe('a node that others have started', () => {
       assert.equal((await runner.run({ ...evicting!, needsProgram: false })).evicted, true);
       const isListed = async () => (await entriesIn({ cluster, consulUrl: consul.url })).some(({ Service }) => Service.Port === port);
       await eventually(isListed);
+      const searches = mock.method(target, 'member');
       const next = runner.run(scenario!);
-      // Consul lists the node again, but the node stays blocked. So this changes nothing.
-      await sleep(2000);
+      // Consul lists the node again, but the node stays blocked. So the runner searches again.
+      await eventually(() => searches.mock.callCount() > 1, { timeoutMs: 60_000 });
       await peer.kill9();
       peer = await start(port);
       assert.equal((await next).outcome, 'pass');

@@ -1,11 +1,12 @@
 import { eventually, TestCluster } from '../../../src/kit/testkit/index.ts';
 import { type Context, Touch } from '../../../src/member/actor/index.ts';
 import { OrderDeskClient, OrderDeskGrainBase } from '../../codegen/gen/shop/order_grain.ts';
+import { elapse } from '../../elapse.ts';
 
 // The program of a test that forgets to close its cluster (`forget`), or that awaits each method of a cluster (`await`).
 
 /** Without a timer that keeps this process running. */
-const later = <T>(value: T) => new Promise<T>((resolve) => setTimeout(resolve, 200, value).unref());
+const later = <T>(value: T) => elapse(200, 'a slow actor', { ref: false }).then(() => value);
 
 class Desk extends OrderDeskGrainBase {
   override onStarted(ctx: Context) {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { execPath } from 'node:process';
 import { describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagedProcess, TestCluster } from '../../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { type Context, Props } from '../../../src/member/actor/index.ts';
 import { OrderDeskClient, OrderDeskGrainBase } from '../../codegen/gen/shop/order_grain.ts';
 import type { Order } from '../../codegen/gen/shop/order_pb.ts';
+import { elapse } from '../../elapse.ts';
 import { quiet } from '../../member/actor/support.ts';
 
 /** What a real program would have in a database. */
@@ -90,7 +90,12 @@ for (const dialect of ['csharp', 'go'] as const)
         events.push('saved');
       };
       const { root } = shop.cluster.system;
-      root.send(root.spawn(Props.fromFunction((ctx) => void (ctx.message === 'save' && ctx.reenterAfter(sleep(5), save)))), 'save');
+      root.send(
+        root.spawn(
+          Props.fromFunction((ctx) => void (ctx.message === 'save' && ctx.reenterAfter(elapse(5, 'slow work in real time'), save))),
+        ),
+        'save',
+      );
       await shop.advance(0);
       assert.deepEqual(events, ['saved']);
     });
@@ -101,8 +106,7 @@ for (const dialect of ['csharp', 'go'] as const)
       await OrderDeskClient.of(shop.cluster, 'idle').get();
       await shop.advance(86_400_000);
       assert.deepEqual(events, ['idle stopped']);
-      // Members ask each other several times in this time.
-      await new Promise((resolve) => setTimeout(resolve, 200));
+      await elapse(200, 'several intervals in which the members ask each other');
       for (const member of shop.members) {
         assert.deepEqual([member.joined, member.silentMembers, member.members.map(({ id }) => id)], [true, [], [...ids].sort()]);
       }

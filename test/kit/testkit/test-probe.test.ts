@@ -89,7 +89,7 @@ describe('test probe', () => {
   it('rejects expectNoMessage if a message arrives', async (t) => {
     const { system, probe } = open(t);
     await probe.expectNoMessage(10);
-    setTimeout(() => system.root.send(probe.pid, 'x'), 5);
+    setImmediate(() => system.root.send(probe.pid, 'x'));
     await assert.rejects(probe.expectNoMessage(500), asserts(/expected no message/));
     await assert.rejects(probe.expectNoMessage(1), asserts(/expected no message/), 'the message is still queued');
   });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Actor, type ActorMetrics, type Context, Props } from '../../../src/member/actor/index.ts';
+import { elapse } from '../../elapse.ts';
 import { codeIs, ManualClock, openSystem, quiet } from './support.ts';
 
 /** Records each call as a line such as `spawned Greeter`. */
@@ -28,7 +29,7 @@ class Hello {}
 class Greeter implements Actor {
   receive(ctx: Context): void | Promise<void> {
     if (ctx.message === 'fail') throw new Error('asked to');
-    if (ctx.message === 'wait') return new Promise((resolve) => setTimeout(resolve, 20));
+    if (ctx.message === 'wait') return elapse(20, 'a slow actor');
     if (ctx.message instanceof Hello) ctx.respond('hi');
     return undefined;
   }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, MemoryDirectory, MemoryNetwork } from '../../../src/kit/testkit/index.ts';
-import { type Context, EncodedMessage } from '../../../src/member/actor/index.ts';
+import { type Context, EncodedMessage, PID, Touch } from '../../../src/member/actor/index.ts';
 import {
+  addressOf,
   type ClientStart,
   Cluster,
   type ClusterKind,
@@ -12,6 +12,7 @@ import {
   type Member,
 } from '../../../src/member/cluster/index.ts';
 import type { LookupName } from '../../../src/member/dialects/index.ts';
+import { elapse } from '../../elapse.ts';
 import { MemoryLogger } from '../actor/support.ts';
 
 const message = new EncodedMessage('test.Message', Buffer.from('hello'));
@@ -95,7 +96,9 @@ describe('a client', () => {
     // A new member with a wrong configuration changes nothing.
     const wrong = await old.member('partition-identity');
     list([first!, wrong.members.find(({ id }) => id === wrong.memberId)!]);
-    await sleep(1000);
+    // The client asks the members in a few round trips. These take longer.
+    for (let i = 0; i < 20; i++)
+      for (const member of guest.members) await guest.system.root.requestAsync(new PID(addressOf(member), '$pubsub-delivery'), new Touch());
     assert.equal(guest.lookup, 'partition-activator');
   });
 
@@ -136,10 +139,10 @@ describe('a client', () => {
     const hosts = await Promise.all(Array.from({ length: 5 }, () => member()));
     network.drop(1, hosts[4]!.address, '127.0.0.1:20000');
     let replies = false;
-    setTimeout(() => {
+    void elapse(2500, 'the member does not reply').then(() => {
       replies = true;
       network.heal();
-    }, 2500);
+    });
     assert.equal((await client(20_000)).joined, true);
     assert.equal(replies, true);
   });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { eventually, seededRandom } from '../../../src/kit/testkit/index.ts';
 import type { ClusterOptions } from '../../../src/member/cluster/index.ts';
+import { elapse } from '../../elapse.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import { VirtualTime } from './virtual-time.ts';
 
@@ -38,7 +38,7 @@ async function simulate({ dialect, seed, measured }: Joins): Promise<void> {
     const [sent, start] = [cluster.sentBytes, time.passed];
     await time.run(cluster.join().then(agree));
     const agreedMs = time.passed - start;
-    await time.run(sleep(WINDOW_MS - agreedMs));
+    await time.run(elapse(WINDOW_MS - agreedMs, 'the measured window, in virtual time'));
     console.log(JSON.stringify({ count, agreedMs, bytes: Math.round((cluster.sentBytes - sent) / count) }));
   }
   // Exit while all members are still in the cluster. A hundred orderly departures would take longer than the test itself.

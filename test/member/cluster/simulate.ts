@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { eventually, seededRandom } from '../../../src/kit/testkit/index.ts';
 import type { Cluster, ClusterOptions, Member } from '../../../src/member/cluster/index.ts';
 import { addressOf } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 import { MemberRing } from '../../../src/member/hashing/member-ring.ts';
+import { elapse } from '../../elapse.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import { VirtualTime } from './virtual-time.ts';
 
@@ -94,7 +94,7 @@ async function churn(cluster: SimulatedCluster, random: () => number, identities
   for (const link of links) cluster.network.cut(...link);
   await Promise.all(done);
   // This is long enough for the isolated members to be removed from the member list.
-  await sleep(3000);
+  await elapse(3000, 'the links are cut, in virtual time');
   for (const address of isolated) cluster.network.heal(address, address);
   for (const link of links) cluster.network.heal(...link);
   calling.abort();
@@ -112,7 +112,7 @@ async function callRepeatedly(
   while (!signal.aborted) {
     const calls = Array.from({ length: 50 }, () => cluster.locate(cluster.pick(), identities[Math.floor(random() * identities.length)]!));
     void Promise.allSettled(calls);
-    await sleep(100);
+    await elapse(100, 'the pace of the load');
   }
 }
 

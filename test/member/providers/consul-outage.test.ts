@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { freePort } from '../../../src/kit/testkit/free-port.ts';
+import { elapse } from '../../elapse.ts';
 import { consulNode, fastSettings, joinedNodes } from './consul-nodes.ts';
 import { ConsulProxy, type Fault } from './consul-proxy.ts';
 import { LinesLogger } from './lines-logger.ts';
@@ -137,7 +137,7 @@ describe('the Consul agent', () => {
     const pair = (await joinedNodes(t, consul.url, 2)) as Pair;
     const before = await checkIndexes(consul);
     await consul.kill();
-    await sleep(fastSettings.ttlMs * 1.5);
+    await elapse(fastSettings.ttlMs * 1.5, 'the agent is down for longer than the TTL');
     await consul.restart();
     await assertOnlyCriticalAreLost(t, consul, pair, before);
   });
@@ -146,7 +146,7 @@ describe('the Consul agent', () => {
     const consul = await startConsul(t);
     const pair = (await joinedNodes(t, consul.url, 2, { ttlMs: 10_000, requestTimeoutMs: 300, waitMs: 500 })) as Pair;
     consul.pause();
-    await sleep(2000);
+    await elapse(2000, 'the agent is frozen');
     consul.resume();
     const third = await consulNode(t, consul.url);
     await third.join();
@@ -159,7 +159,7 @@ describe('the Consul agent', () => {
     const pair = (await joinedNodes(t, consul.url, 2)) as Pair;
     const before = await checkIndexes(consul);
     consul.pause();
-    await sleep(fastSettings.ttlMs * 2);
+    await elapse(fastSettings.ttlMs * 2, 'the agent is frozen for longer than the TTL');
     consul.resume();
     await assertOnlyCriticalAreLost(t, consul, pair, before);
   });
@@ -172,7 +172,7 @@ describe('the Consul agent loses its data', { concurrency: 3 }, () => {
     const pair = (await joinedNodes(t, consul.url, 2, { logger })) as Pair;
     await consul.restart();
     await eventually(() => logger.count(/^error: Consul has lost every registration/) === 2);
-    await sleep(10 * fastSettings.refreshMs);
+    await elapse(10 * fastSettings.refreshMs, 'ten refresh intervals');
     assertUnaffected(pair);
     assert.equal(await registered(consul), 0);
     assert.equal(logger.count(/^error/), 2, 'logged once by each member');
@@ -248,7 +248,7 @@ describe('replies of Consul', { concurrency: 3 }, () => {
       proxy.cutAll();
       const from = proxy.calls.length;
       const startedAt = performance.now();
-      await sleep(1000);
+      await elapse(1000, 'the window in which queries are counted');
       const queries = proxy.calls.slice(from).filter(({ path }) => isHealth(path)).length;
       // The limit is ten calls per second, after a burst of five. On a busy machine, the pause may be longer than requested.
       const limit = 7 + (performance.now() - startedAt) / 100;
@@ -300,7 +300,7 @@ describe('the start of a member', () => {
     await consul.kill();
     const node = await consulNode(t, consul.url, { logger });
     const joining = node.join();
-    await sleep(1500);
+    await elapse(1500, 'the agent is down for several retries');
     await consul.restart();
     await joining;
     await waitForMembers([node], [node]);

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { elapse } from '../../elapse.ts';
 import { SmallApiServer } from '../../kubernetes/small-api-server.ts';
 import { PodNodes } from './kubernetes-nodes.ts';
 
@@ -158,9 +158,10 @@ describe('a member', { concurrency: true }, () => {
   it('sends no request after it was closed', async (t) => {
     const { server, nodes } = await setUp(t);
     await (await nodes.member(FAST)).crash();
-    await sleep(200);
+    // These requests arrive behind those that the member has sent before.
+    await nodes.csharpPod('later');
     const { length } = server.requests;
-    await sleep(1500);
+    await elapse(1500, 'longer than watchMs and requestTimeoutMs');
     assert.equal(server.requests.length, length);
   });
 });

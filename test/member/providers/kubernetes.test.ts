@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import type { Member } from '../../../src/member/cluster/members/member.ts';
 import type { Identify } from '../../../src/member/cluster/members/provider.ts';
 import { csharp, go } from '../../../src/member/dialects/index.ts';
+import { elapse } from '../../elapse.ts';
 import type { ApiServer } from '../../kubernetes/api-server.ts';
 import { MEMBER_VERBS, prefixed, type TestPod } from '../../kubernetes/namespace.ts';
 import { startApiServer } from '../../kubernetes/start-api-server.ts';
@@ -316,7 +316,7 @@ describe('a member that was not ready and has its labels again', { concurrency: 
       const client = await afterNotReady(t, { dialect, identify }, () => {
         isWell = false;
       });
-      await sleep(1.5 * replies.returnMs);
+      await elapse(1.5 * replies.returnMs, 'the member is frozen for longer than returnMs');
       isWell = true;
       await eventually(() => client.lost.length === 1);
     }
@@ -331,7 +331,7 @@ describe('a member that was not ready and has its labels again', { concurrency: 
     };
     const client = await nodes.client({ ...replies, identify });
     for (const isReady of [false, true]) for (const pod of pods) await pod.setReady(isReady);
-    await sleep(2 * replies.returnMs);
+    await elapse(2 * replies.returnMs, 'twice returnMs');
     assert.deepEqual(client.lost, []);
   });
 
@@ -342,7 +342,7 @@ describe('a member that was not ready and has its labels again', { concurrency: 
   }))
     it(`has no effect if ${when}`, async (t) => {
       const client = await afterNotReady(t, options);
-      await sleep(2 * replies.returnMs);
+      await elapse(2 * replies.returnMs, 'twice returnMs');
       assert.deepEqual(client.lost, []);
     });
 });
@@ -354,7 +354,7 @@ describe('the two ids of Go members', { concurrency: true }, () => {
     const nodes = await setUp(t);
     const gateway = await nodes.member({ dialect: go });
     await nodes.goPod('label');
-    const client = await nodes.client({ dialect: go, identify: () => sleep(100, { id: 'system' }) });
+    const client = await nodes.client({ dialect: go, identify: () => elapse(100, 'a slow handshake').then(() => ({ id: 'system' })) });
     assert.deepEqual(client.lists.map(idsIn), [[`${gateway.self.id}/undefined`, 'system/label']]);
   });
 
@@ -368,7 +368,7 @@ describe('the two ids of Go members', { concurrency: true }, () => {
     const blocked = new Set(['a']);
     const identify: Identify = async (address, _, member) => {
       const isOwn = address === `${member?.host}:${member?.port}`;
-      if (!isOwn) await sleep(100);
+      if (!isOwn) await elapse(100, 'a slow handshake');
       return { id: isOwn ? `system-${member?.id}` : 'witness', blocked: !isOwn && blocked.has(member!.id) };
     };
     const client = await nodes.client({ dialect: go, identify });

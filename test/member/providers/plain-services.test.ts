@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
+import { elapse } from '../../elapse.ts';
 import { consulNode } from './consul-nodes.ts';
 import { LinesLogger } from './lines-logger.ts';
 
@@ -92,10 +92,10 @@ describe('Kotlin nodes in a plain Consul service', { concurrency: true }, () => 
     await register(2);
     await gateway.join();
     await setCheck(1, 'fail');
-    await sleep(GRACE_MS / 2);
+    await elapse(GRACE_MS / 2, 'the check fails for half the grace period');
     await setCheck(1, 'pass');
     await setCheck(2, 'warn');
-    await sleep(GRACE_MS);
+    await elapse(GRACE_MS, 'the grace period');
     assert.equal(gateway.lists.length, 1);
     const failedAt = performance.now();
     await setCheck(1, 'fail');

@@ -10,6 +10,7 @@ import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { GrpcTransport, type GrpcTransportOptions } from '../../../src/member/remote/grpc-transport.ts';
 import type { IncomingStream } from '../../../src/member/remote/transport.ts';
 import { encodeConnectRequest, encodeConnectResponse } from '../../../src/member/wire/index.ts';
+import { elapse } from '../../elapse.ts';
 
 const MIB = 1024 * 1024;
 const RECEIVE = '/remote.Remoting/Receive';
@@ -50,7 +51,7 @@ class RawClient {
     return {
       stream,
       status: new Promise((resolve) => {
-        setTimeout(() => resolve(undefined), 30_000).unref();
+        void elapse(30_000, 'the time limit for the status', { ref: false }).then(() => resolve(undefined));
         stream.on('end', () => stream.close());
         // If a test destroys the session while Node.js 20 reads from it, Node.js never returns.
         stream.on('close', () => setImmediate(resolve, status ?? (stream.rstCode === 0xb ? RESOURCE_EXHAUSTED : undefined)));

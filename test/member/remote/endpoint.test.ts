@@ -70,7 +70,14 @@ describe('an endpoint', () => {
     tell(peer.address, 'one');
     tell(peer.address, 'two');
     await eventually(() => stream?.frames.length === 1);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    // A message that needs a new connection and a handshake arrives later than the two others would.
+    let hasBatch = false;
+    const barrier = await start((_frame, opened) => {
+      if (opened.frames.length === 1) opened.write(encodeConnectResponse('barrier'));
+      hasBatch = opened.kinds().includes('batch');
+    });
+    tell(barrier.address, 'three');
+    await eventually(() => hasBatch);
     assert.deepEqual(stream?.kinds(), ['connect-request']);
     stream?.write(encodeConnectResponse(CSHARP_ID));
     await eventually(() => stream?.kinds().includes('batch') === true);

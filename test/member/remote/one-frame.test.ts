@@ -1,9 +1,9 @@
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, ManagedProcess } from '../../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { encodeConnectRequest, encodeConnectResponse, MAX_NAME_BYTES, varintSize, Writer } from '../../../src/member/wire/index.ts';
 import { chooseSome } from '../../chosen.ts';
+import { elapse } from '../../elapse.ts';
 import { openRaw, RawPeer } from './raw-peer.ts';
 
 const LONG = 'n'.repeat(MAX_NAME_BYTES);
@@ -102,7 +102,7 @@ for (const [node, args] of Object.entries(NODES))
           client.write(encodeConnectRequest('client', '127.0.0.1:9'));
           await eventually(() => client.frames.length === 1, { timeoutMs: 5000, everyMs: 5 });
           client.cancel();
-          if (i >= 10) await sleep(50);
+          if (i >= 10) await elapse(50, 'the pace of the load');
         }
         attacker.cancel();
       });

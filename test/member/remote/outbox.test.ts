@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { FrameWriter } from '../../../src/member/remote/frame-writer.ts';
@@ -56,7 +57,7 @@ describe('the limit for messages that wait for a peer', () => {
     });
     outbox.add(longNames(-1), false);
     while (outbox.length > 1) outbox.nextFrame('S', DEFAULT_FRAME_LIMITS);
-    await new Promise((resolve) => setTimeout(resolve, 0));
+    await nextTurn();
     gc();
     assert.equal(sent.filter((data) => data.deref() !== undefined).length, 0);
   });

@@ -1,19 +1,20 @@
 // @slow
 // Sends every message type a thousand times, with each text, bytes and repeated field filled. docs/TESTING.md describes the variables.
+
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { DescMessage } from '@bufbuild/protobuf';
-import { connect, headers } from 'nats';
+import { headers } from 'nats';
 import { Cluster, consul as consulProvider } from '../../../src/index.ts';
-import { ConsulServer, eventually, freePort, GatewayProcess, NatsServer } from '../../../src/kit/testkit/index.ts';
-import { inCheckout, moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
+import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
 import { Serialization } from '../../../src/member/remote/serialization.ts';
 import { encodeConnectRequest } from '../../../src/member/wire/index.ts';
 import { MAX_NAME_BYTES } from '../../../src/member/wire/limits.ts';
 import { chooseSome } from '../../chosen.ts';
+import { elapse } from '../../elapse.ts';
+import { Rig } from '../../gateway/rig.ts';
 import { CALL_PARTS, callOverHttp, callOverNats } from './callers.ts';
 import { fieldsOf, send } from './frames.ts';
 import { readLeftOvers } from './left-over.ts';
@@ -80,23 +81,19 @@ interface Port {
 }
 
 it('no message type fills the memory or the log, or stops the event loop', async (context) => {
-  const [consul, server, port] = await Promise.all([ConsulServer.start(), NatsServer.start(), freePort()]);
-  context.after(() => Promise.all([consul.stop(), server.stop()]));
+  const [rig, port] = await Promise.all([Rig.forTest(context), freePort()]);
+  const { consul, nats } = rig;
   process.env['FLOOD_PORT'] = String(port);
-  const provider = { consul: { url: consul.url } };
-  const gateway = await GatewayProcess.start({
-    memberships: DIALECTS.map((dialect) => ({ name: dialect, dialect, cluster: dialect, listen: '127.0.0.1:0', provider })),
-    nats: { url: server.url },
-    http: { listen: '127.0.0.1:0' },
-    schemas: [inCheckout('proto/demo')],
-    host: moduleInCheckout('test/soak/flood/victim-module.ts'),
+  const gateway = await rig.gatewayProcess({
+    memberships: DIALECTS.map((dialect) => rig.membership(dialect, { dialect })),
+    nats: {},
+    http: {},
+    host: 'test/soak/flood/victim-module.ts',
     // So that memory returns soon.
     limits: { idleTimeout: '1s', requestTimeout: '1s', maxTimeout: '2s' },
   });
   const members: Member[] = [];
-  context.after(() => Promise.all([gateway.stop(), ...members.map(({ cluster }) => cluster.leave())]));
-  const nats = await connect({ servers: server.url });
-  context.after(() => nats.close());
+  rig.after(() => Promise.all(members.map(({ cluster }) => cluster.leave())));
 
   const ask = async <T>(path: string): Promise<T> => {
     const response = await fetch(`http://127.0.0.1:${port}/${path}`);
@@ -180,7 +177,7 @@ it('no message type fills the memory or the log, or stops the event loop', async
     // Memory of a closed connection returns within milliseconds, that of an idle actor after seconds.
     for (let pause = 10; retained() > MAX.retained && pause < EACH_MS && (pause < 200 || patience > 0); pause *= 2) {
       patience -= pause;
-      await sleep(pause);
+      await elapse(pause, 'the growing interval of the measurements');
       after = await ask<Measurement>('');
     }
     before = after;
@@ -194,7 +191,7 @@ it('no message type fills the memory or the log, or stops the event loop', async
     if (!gateway.process.running) break;
   }
   assert.ok(gateway.process.running, `the gateway ended:\n${describe(results.at(-1)!)}\n${gateway.process.log.slice(-5).join('\n')}`);
-  await sleep(EACH_MS);
+  await elapse(EACH_MS, 'the time in which idle actors and calls must end');
   const file = await ask<string>(`snapshot?file=${join(tmpdir(), `flood-${port}.heapsnapshot`)}`);
   const kept = (await readLeftOvers(file)).flatMap(({ flood, field, target, bytes }) => {
     const { type, sender } = results[Number(flood) - 1]!.row;

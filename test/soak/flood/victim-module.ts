@@ -1,12 +1,13 @@
 // A `host` module for the gateway that is flooded. It also measures the process, because only the process itself can collect its garbage.
 // FLOOD_PORT: the port for the measurements.
+
 import { createServer } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString, writeHeapSnapshot } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type Cluster, type ClusterKind, EncodedMessage } from '../../../src/index.ts';
 import { isClusterDialect } from '../../../src/member/dialects/index.ts';
 import { TOPIC_KIND } from '../../../src/member/dialects/pubsub-messages.ts';
+import { elapse } from '../../elapse.ts';
 
 export interface Measurement {
   /** Bytes that are still reachable: heap, buffers and other memory outside of the heap. */
@@ -40,7 +41,7 @@ function processorMs(): number {
 async function untilIdle(): Promise<void> {
   for (let idle = 0, ticks = 0; idle < 2 && ticks < 1000; ticks++) {
     const before = processorMs();
-    await sleep(TICK_MS);
+    await elapse(TICK_MS, 'the window in which processor time is measured');
     idle = processorMs() - before < TICK_MS / 3 ? idle + 1 : 0;
   }
 }

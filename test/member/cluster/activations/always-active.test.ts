@@ -33,7 +33,8 @@ it('identities that are always active start without a message, do not stop when 
   };
   await eventually(() => active.length === 4 && active.every(isHome));
   const before = [...active];
-  await new Promise((resolve) => setTimeout(resolve, 300));
+  // These lookups arrive behind those that the members have started.
+  for (const member of [first, second]) for (const identity of identities()) await member.get(identity!, 'Job');
   assert.deepEqual(active, before);
   await first.leave();
   await eventually(() => assert.deepEqual(identities(), ['a', 'b', 'c', 'd']));

@@ -1,5 +1,5 @@
 // Prints the heap bytes of one idle grain. Start it with --expose-gc.
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { CounterClient } from '../../../../demo/gen/hello_grain.ts';
 import { kinds } from '../../../../demo/host.ts';
 import { Cluster } from '../../../../src/member/cluster/index.ts';
@@ -16,7 +16,7 @@ async function activate(from: number, to: number): Promise<void> {
 
 async function heapUsed(): Promise<number> {
   for (let i = 0; i < 3; i++) {
-    await sleep(100);
+    await nextTurn();
     globalThis.gc?.();
   }
   return process.memoryUsage().heapUsed;

@@ -1,7 +1,7 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import {
   type Actor,
@@ -14,6 +14,7 @@ import {
   Stopped,
 } from '../../../../src/member/actor/index.ts';
 import type { Cluster, ClusterInit, ClusterKind } from '../../../../src/member/cluster/index.ts';
+import { elapse } from '../../../elapse.ts';
 import { TestCluster } from '../test-cluster.ts';
 
 const call = new EncodedMessage('test.Call', new Uint8Array());
@@ -154,7 +155,10 @@ for (const dialect of ['csharp', 'go'] as const) {
     it('lose no request while they stop, and are never active twice', async () => {
       const counter = new ActivationCounter();
       const idleTimeoutMs = 1000;
-      const calls = kindOf('Busy', counter, { idleTimeoutMs, more: ({ message }) => (message instanceof Stopped ? sleep(20) : undefined) });
+      const calls = kindOf('Busy', counter, {
+        idleTimeoutMs,
+        more: ({ message }) => (message instanceof Stopped ? elapse(20, 'an actor that stops slowly') : undefined),
+      });
       const hosts = await Promise.all([0, 1].map(() => testCluster.join({ kinds: [calls] })));
       const caller = await testCluster.join();
       await eventually(() => testCluster.clusters.every(({ members }) => members.length === testCluster.clusters.length));
@@ -168,7 +172,7 @@ for (const dialect of ['csharp', 'go'] as const) {
           await cluster.request(identity, 'Busy', call, { timeoutMs: 60_000 });
           answered++;
           // Sleep for about the idle timeout, so that many requests arrive while the activation stops or just after that.
-          await sleep(idleTimeoutMs * (0.95 + Math.random() * 0.2));
+          await elapse(idleTimeoutMs * (0.95 + Math.random() * 0.2), 'about the idle timeout');
         }
       };
       await Promise.all(Array.from({ length: 300 }, (_, i) => callRepeatedly(`id-${i}`, callers[i % callers.length] as Cluster)));
@@ -208,7 +212,7 @@ for (const dialect of ['csharp', 'go'] as const) {
         await eventually(async () => assert.equal((await caller.get(identity, 'Slow')).status, 'OK'));
         answers.push(caller.request(identity, 'Slow', call, { timeoutMs: 60_000 }));
       }
-      await sleep(1100);
+      await elapse(1100, 'longer than the second after which an unused actor counts as idle');
       assert.equal((await caller.get('d', 'Quick')).status, 'FULL');
       await assert.rejects(host.request('d', 'Quick', call), { code: 'SHED' });
       finish();

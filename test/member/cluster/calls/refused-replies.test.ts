@@ -1,7 +1,8 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { HelloClient, HelloGrainBase } from '../../../../demo/gen/hello_grain.ts';
 import type { HelloRequest } from '../../../../demo/gen/hello_pb.ts';
 import type { ProtogateError } from '../../../../src/common/errors.ts';
@@ -24,7 +25,7 @@ class ReentrantGrain extends HelloGrainBase {
   static override readonly kindNames = 'Reentrant';
   static override readonly reentrant = true;
   async sayHello() {
-    await setTimeout(50);
+    await nextTurn();
     return { message: 'x'.repeat(TOO_LARGE_BYTES) };
   }
 }
@@ -37,7 +38,7 @@ const REPLIES: Readonly<Record<string, (ctx: Context) => void>> = {
   /** A type that Go peers may not know. */
   unknown: (ctx) => ctx.respond(new EncodedMessage('secret.Type', new Uint8Array())),
   unregistered: (ctx) => ctx.respond({ some: 'object' }),
-  late: ({ sender, system }) => void setTimeout(20).then(() => system.root.send(sender!, TOO_LARGE)),
+  late: ({ sender, system }) => void nextTurn().then(() => system.root.send(sender!, TOO_LARGE)),
   stopping: (ctx) => ctx.stop(ctx.self),
 };
 

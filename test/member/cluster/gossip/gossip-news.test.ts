@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { MessageEnvelope, PID } from '../../../../src/member/actor/index.ts';
@@ -62,6 +61,7 @@ it('removes a blocked member although the others gossip only the hash of their l
   const members = ids.map((id, i) => ({ id, host: 'h', port: i + 1, kinds: [] }));
   const withoutBlocked = members.filter(({ id }) => id !== 'blocked');
   let now = 0;
+  let rounds = 0;
   const departed: string[] = [];
   const gossip = new Gossip({
     dialect: go,
@@ -72,7 +72,7 @@ it('removes a blocked member although the others gossip only the hash of their l
       byAddress: (address: string) => members.find((member) => addressOf(member) === address),
       departBlocked: (id: string) => void departed.push(id),
     },
-    silentMembers: { tick() {}, choose: () => [], close() {} },
+    silentMembers: { tick: () => void rounds++, choose: () => [], close() {} },
     intervalMs: 1,
     actorCount: () => ({}),
     onTopologyHash() {},
@@ -90,7 +90,7 @@ it('removes a blocked member although the others gossip only the hash of their l
   gossip.start();
   t.after(() => gossip.stop());
   now += 20_000;
-  await sleep(20);
+  await eventually(() => rounds >= 5);
   assert.deepEqual(departed, [], 'all others list the member');
   receive('healthy', go.topology.hash(withoutBlocked.map(({ id }) => id)), only('healthy'));
   now += 20_000;

@@ -1,12 +1,13 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, MemoryDirectory, MemoryNetwork } from '../../../../src/kit/testkit/index.ts';
 import { Cluster, type ClusterOptions, type Member, type ProviderFactory } from '../../../../src/member/cluster/index.ts';
 import type { LookupName } from '../../../../src/member/dialects/index.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
 import type { Transport } from '../../../../src/member/remote/index.ts';
+import { elapse } from '../../../elapse.ts';
 import { LinesLogger } from '../../providers/lines-logger.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -55,7 +56,7 @@ class TestMembers {
     return (context) => {
       const provider = this.#provider(context);
       const startMember: typeof provider.startMember = async (start, signal) => {
-        for (let problem: unknown = 'not examined'; problem !== undefined; await sleep(1)) {
+        for (let problem: unknown = 'not examined'; problem !== undefined; await elapse(1, 'the backoff of the provider')) {
           problem = await start.examine?.(others(), signal).then(
             () => undefined,
             (error) => error,
@@ -159,7 +160,7 @@ describe('members and their addresses', { concurrency: true }, () => {
       members.network.cut(here.address, far.address);
       if (endOfStay !== undefined) {
         await eventually(() => assert.deepEqual(here.silentMembers, [far.address]), TIMEOUT);
-        await sleep(5000);
+        await elapse(5000, 'the link stays cut');
         assert.deepEqual(evictions, []);
         endOfStay(members, here, near);
       }

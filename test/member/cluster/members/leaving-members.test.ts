@@ -1,7 +1,8 @@
 // Regressions: failed, late or duplicate activations while members joined and left.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ConsulServer, eventually, MemoryDirectory, MemoryNetwork } from '../../../../src/kit/testkit/index.ts';
 import {
   ActorSystem,
@@ -17,6 +18,7 @@ import { Cluster, type ClusterInit, type ClusterKind } from '../../../../src/mem
 import { ActivationQuestions } from '../../../../src/member/dialects/activation.ts';
 import { dialects, type PlacementReply } from '../../../../src/member/dialects/index.ts';
 import { consul } from '../../../../src/member/providers/consul/index.ts';
+import { elapse } from '../../../elapse.ts';
 
 const { placement, names } = dialects.go;
 const types = ['hello.HelloRequest', 'hello.HelloResponse'];
@@ -36,7 +38,7 @@ describe('a member of a Go cluster', () => {
       async receive({ message }: Context) {
         if (message instanceof Started) events.push(`${identity} started at ${cluster.address}`);
         if (!(message instanceof Stopped)) return;
-        await sleep(identity.startsWith('slow') ? 2500 : 300);
+        await elapse(identity.startsWith('slow') ? 2500 : 300, 'an actor that stops slowly');
         events.push(`${identity} stopped at ${cluster.address}`);
       },
     }),
@@ -224,7 +226,7 @@ describe('an activation request', () => {
     const [lost, other] = [ask('10.0.0.1:1'), ask('10.0.0.2:1')];
     questions.addressLost('10.0.0.1:1');
     assert.deepEqual(await lost, { status: 'UNAVAILABLE', why: '10.0.0.1:1 was lost' });
-    assert.equal(await Promise.race([other, sleep(50, 'still pending')]), 'still pending');
+    assert.equal(await Promise.race([other, nextTurn('still pending')]), 'still pending');
     questions.addressLost('10.0.0.2:1');
     await other;
     await system.shutdown();

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { MemoryDirectory, MemoryNetwork } from '../../../../src/kit/testkit/index.ts';
 import { Cluster } from '../../../../src/member/cluster/index.ts';
 import { untilQuiet } from '../../../../src/member/cluster/members/linger.ts';
+import { elapse } from '../../../elapse.ts';
 import { VirtualTime } from '../virtual-time.ts';
 
 describe('a member that leaves', () => {
@@ -42,7 +43,7 @@ describe('a member that leaves', () => {
         (role) => new Cluster({ dialect: 'go', cluster: 'leaving', provider, role, remote: { transport: network.transport() } }),
       );
       for (const cluster of clusters) await time.run(cluster.join());
-      await time.run(new Promise((resolve) => setTimeout(resolve, 1000)));
+      await time.run(elapse(1000, 'virtual time'));
       return clusters as [Cluster, Cluster];
     };
     const leave = async (...clusters: Cluster[]) => {

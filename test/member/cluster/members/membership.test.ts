@@ -1,4 +1,5 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import type { Message } from '@bufbuild/protobuf';
@@ -7,6 +8,7 @@ import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { type Actor, EncodedMessage, Stopped } from '../../../../src/member/actor/index.ts';
 import { Cluster, type Member, type ProviderStart, TopologyConsensus } from '../../../../src/member/cluster/index.ts';
 import { type ClusterDialect, dialects } from '../../../../src/member/dialects/index.ts';
+import { elapse } from '../../../elapse.ts';
 
 /** Members in this process. `evict` tells a member that it has lost its registration. */
 class TestMembers {
@@ -180,7 +182,7 @@ describe('members', () => {
       receive: async (ctx) => {
         if (ctx.message instanceof Stopped) seen.push('stopped');
         if (!(ctx.message instanceof EncodedMessage)) return;
-        await new Promise((resolve) => setTimeout(resolve, 50));
+        await elapse(50, 'a slow actor');
         seen.push('called');
         ctx.respond(ctx.message);
       },
@@ -201,7 +203,7 @@ describe('members', () => {
       receive: async (ctx) => {
         if (!(ctx.message instanceof EncodedMessage)) return;
         received = true;
-        await new Promise((resolve) => setTimeout(resolve, 50));
+        await elapse(50, 'a slow actor');
         ctx.respond(ctx.message);
       },
     }));

@@ -174,7 +174,10 @@ for (const dialect of ['csharp', 'go'] as const) {
       await eventually(() => attackers.every(({ frames }) => frames.length > 0));
       // The member was asked to prove its identity.
       await eventually(() => member.received.includes('actor.Touch'));
-      await new Promise((resolve) => setTimeout(resolve, 500));
+      // These rounds of gossip arrive behind the proof.
+      const rounds = () => member.received.filter((type) => type.endsWith('.GossipRequest')).length;
+      const before = rounds();
+      await eventually(() => rounds() >= before + 3);
       assert.deepEqual([evicted, cluster.members.length, ended], [[], 2, []]);
       for (const attacker of attackers) attacker.cancel();
     });
@@ -220,6 +223,7 @@ for (const dialect of ['csharp', 'go'] as const) {
           }),
         ),
       );
+      const { envelopesReceived } = cluster.remote.stats;
       for (const nonMember of nonMembers) {
         closing.push(() => nonMember.kill());
         const out = openRaw(cluster.address);
@@ -228,8 +232,8 @@ for (const dialect of ['csharp', 'go'] as const) {
         out.write(batch('actor.Touch', EMPTY, '$pubsub-delivery', new PID(nonMember.address, 'me')));
       }
       await eventually(() => nonMembers.filter(({ streams }) => streams.length > 0).length >= 4);
-      // Give our member time to connect to more non-members. It must keep the connections that are reserved for members.
-      await new Promise((resolve) => setTimeout(resolve, 500));
+      // Our member has tried to reply to all. It must keep the connections that are reserved for members.
+      await eventually(() => cluster.remote.stats.envelopesReceived >= envelopesReceived + nonMembers.length);
       const newcomer = await ScriptedMember.start();
       closing.push(() => newcomer.close());
       list([memberAt(member.peer.address), memberAt(newcomer.peer.address, 'f'.repeat(32))]);

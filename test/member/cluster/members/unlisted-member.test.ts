@@ -1,12 +1,13 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ProtogateError } from '../../../../src/common/errors.ts';
 import { eventually, MemoryNetwork } from '../../../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../../../src/member/actor/index.ts';
 import { addressOf, Cluster, type ClusterOptions, type Member, type ProviderFactory } from '../../../../src/member/cluster/index.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
+import { elapse } from '../../../elapse.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
 const text = new EncodedMessage('test.Text', Buffer.from('hello'));
@@ -109,8 +110,7 @@ describe('a member with a static list', { concurrency: true }, () => {
     );
     await Promise.all([first!.join(), second!.join()]);
     const joined = third!.join();
-    // Until then, a member waits for gossip of the others.
-    await sleep(8000);
+    await elapse(8000, 'longer than a member waits for gossip of the others');
     assert.deepEqual(members.evictions, []);
     isBlocked = false;
     await joined;
@@ -122,8 +122,7 @@ describe('a member with a static list', { concurrency: true }, () => {
     await eventually(() => third!.members.length === 3, TIMEOUT);
     await third!.leave();
     await listedByAll(addresses.slice(0, 2));
-    // Several rounds of handshakes.
-    await sleep(500);
+    await elapse(500, 'several intervals of the handshakes');
     assert.deepEqual(members.evictions, []);
   });
 

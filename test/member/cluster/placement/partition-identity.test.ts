@@ -1,12 +1,13 @@
 // @slow
+
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { type Actor, type Context, EncodedMessage, PID, Started, Stopped } from '../../../../src/member/actor/index.ts';
 import { Cluster, type ClusterInit, type Member, type ProviderFactory, type ProviderStart } from '../../../../src/member/cluster/index.ts';
 import { names } from '../../../../src/member/dialects/csharp/names.ts';
 import { activationRequest } from '../../../../src/member/dialects/csharp/partition-identity/messages.ts';
+import { elapse } from '../../../elapse.ts';
 
 /** A cluster in this process. Its provider is a list in memory that notifies all members of each change. */
 class TestCluster {
@@ -81,7 +82,7 @@ class LocatorActor implements Actor {
     const { identity, kind, cluster } = this.#init;
     if (ctx.message instanceof Started) {
       this.#count(1);
-      if (kind === 'Slow') return sleep(3000);
+      if (kind === 'Slow') return elapse(3000, 'an actor that starts slowly');
     } else if (ctx.message instanceof Stopped) this.#count(-1);
     else if (ctx.message instanceof EncodedMessage)
       ctx.respond(new EncodedMessage('test.Name', Buffer.from(`${identity} at ${cluster.address}`)));
