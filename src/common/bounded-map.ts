@@ -10,7 +10,12 @@ export interface Bounds<Key, Value> {
   onRemoved?(key: Key, value: Value): void;
 }
 
-/** A cache with a maximum number of entries and a maximum size in bytes. When it is full, `set` removes the oldest entries. */
+/**
+ * A cache with a maximum number of entries and a maximum size in bytes. When it is full, `set` removes the oldest entries.
+ *
+ * The package lru-cache 11 does not fit: it clears all its slots each time its last entry is deleted. With 100,000 slots, one `set` and
+ * `delete` then take 420 µs instead of 0.2 µs.
+ */
 export class BoundedMap<Key, Value> {
   readonly #bounds: Bounds<Key, Value>;
   readonly #entries = new Map<Key, Value>();

@@ -1,3 +1,5 @@
+import { distance as levenshtein } from 'fastest-levenshtein';
+
 /** Longer names are not compared, because this takes too long. */
 const MAX_COMPARED = 100;
 
@@ -8,20 +10,6 @@ export function nearest(name: string, known: readonly string[]): string | undefi
   const ranked = compared.map((candidate) => ({ candidate, distance: levenshtein(wanted, candidate.toLowerCase()) }));
   const best = ranked.sort((a, b) => a.distance - b.distance)[0];
   return best !== undefined && best.distance <= Math.max(2, best.candidate.length / 2) ? best.candidate : undefined;
-}
-
-/** Minimum number of insertions, deletions and substitutions that turn one text into the other. */
-export function levenshtein(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= from.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= to.length; j++) {
-      const substituted = row[j - 1]! + (from[i - 1] === to[j - 1] ? 0 : 1);
-      next.push(Math.min(substituted, row[j]! + 1, next[j - 1]! + 1));
-    }
-    row = next;
-  }
-  return row[to.length]!;
 }
 
 /**

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { levenshtein, nearest } from '../../../src/common/nearest.ts';
+import { distance as levenshtein } from 'fastest-levenshtein';
+import { nearest } from '../../../src/common/nearest.ts';
 import { readDocument } from '../../../src/gateway/config/document.ts';
 import { interpolate } from '../../../src/gateway/config/interpolation.ts';
 import { formatPath } from '../../../src/gateway/config/path.ts';
