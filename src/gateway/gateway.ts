@@ -9,9 +9,12 @@ import { Turns } from './api/turns.ts';
 import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
 import { GrainCaller } from './clusters/grain-caller.ts';
-import { describeKind } from './clusters/kind-description.ts';
-import { callTarget, kindsNamed } from './clusters/kind-names.ts';
+import { KindCatalog } from './clusters/kind-catalog.ts';
+import type { SourceContext } from './clusters/kind-source.ts';
+import { KindSources } from './clusters/kind-sources.ts';
 import { Membership } from './clusters/membership.ts';
+import { statusOf } from './clusters/status.ts';
+import { UnhostedKinds } from './clusters/unhosted-kinds.ts';
 import { Certificates } from './config/certificates.ts';
 import type { GatewayConfig } from './config/index.ts';
 import type { GatewayAddresses, GatewayDependencies, RunningGateway } from './contract.ts';
@@ -20,19 +23,18 @@ import type { DoctorReport } from './doctor/check.ts';
 import { examine } from './doctor/doctor.ts';
 import { fixedRelease } from './doctor/node-version.ts';
 import { Federation } from './federation/federation.ts';
-import { Offers } from './federation/offers.ts';
-import { type Hosted, hostedKinds, loadHostedOrWarn } from './hosting/host-module.ts';
+import { type Hosted, hostedServices, loadHostedOrWarn } from './hosting/host-module.ts';
+import { HostSource } from './hosting/host-source.ts';
 import { offerHostedKinds } from './hosting/hosted-offers.ts';
-import { OwnKinds } from './hosting/own-kinds.ts';
-import { UnhostedKinds } from './hosting/unhosted-kinds.ts';
+import { NatsSource } from './hosting/nats-source.ts';
 import { HttpApi } from './http-api/index.ts';
 import { watchCertificates, watchMemberships, watchNats, watchParts, watchSchemas, watchStreams } from './metrics.ts';
 import { NatsApi } from './nats-api/nats-api.ts';
 import { Programs } from './programs/programs.ts';
 import { LiveSchemas } from './schemas/live-schemas.ts';
 import { ActorMetricsRegistry } from './telemetry/actor-metrics.ts';
-import { CallTable } from './telemetry/call-table.ts';
-import { ApiMetrics, withProcessMetrics } from './telemetry/metrics.ts';
+import { CallMetrics } from './telemetry/call-metrics.ts';
+import { withProcessMetrics } from './telemetry/metrics.ts';
 import { Tracing } from './telemetry/tracing.ts';
 import { Transcoder } from './transcode/transcode.ts';
 
@@ -65,20 +67,18 @@ class Gateway implements RunningGateway {
   readonly #config: GatewayConfig;
   readonly #logger: Logger;
   readonly #problems = new RecentProblems();
-  readonly #memberships: readonly Membership[];
   readonly #registry = new Registry();
   readonly #turns = new Turns();
-  readonly #apiMetrics: ApiMetrics;
-  readonly #access: Access;
-  readonly #state: StateReader;
-  readonly #offers: Offers;
-  readonly #federation: Federation;
-  readonly #programs: Programs;
-  readonly #ownKinds: OwnKinds;
-  readonly #unhostedKinds: UnhostedKinds;
-  readonly #transcoder: Transcoder;
   readonly #schemas: LiveSchemas;
   readonly #certificates: Certificates;
+  readonly #transcoder: Transcoder;
+  readonly #metrics: CallMetrics;
+  readonly #memberships: readonly Membership[];
+  readonly #catalog: KindCatalog;
+  readonly #sources: KindSources;
+  readonly #unhostedKinds: UnhostedKinds;
+  readonly #access: Access;
+  readonly #state: StateReader;
   #http: HttpApi | undefined;
   #nats: NatsApi | undefined;
   /** True when each part works, or has failed once. */
@@ -89,72 +89,61 @@ class Gateway implements RunningGateway {
   #examination: Promise<DoctorReport> | undefined;
 
   constructor(written: GatewayConfig, allLines: Logger, hosted: Hosted, originOf: GatewayDependencies['originOf']) {
+    const [registry, turns] = [this.#registry, this.#turns];
     const logger = this.#problems.watch(allLines);
-    this.#logger = logger;
-    const kinds = hostedKinds(hosted, written.memberships);
-    if (written.host !== undefined && kinds.length === 0)
-      logger.warn(
-        { host: written.host },
-        'the gateway hosts no actors, because the module in `host` exports no kinds: add them to `kinds`',
-      );
-    const services = kinds.flatMap(({ service }) => service ?? []);
+
+    // The configuration and its files.
+    const services = hostedServices(written, hosted, logger);
     const schemas = new LiveSchemas({ ...checkedAgainst(written, services), logger });
-    this.#schemas = schemas;
     const config = { ...written, federation: [...written.federation, ...offerHostedKinds(written, hosted, schemas, logger)] };
-    const { limits, nats } = config;
-    this.#config = config;
+    const { limits } = config;
     const certificates = new Certificates(config, logger);
-    this.#certificates = certificates;
-    // Memberships need each other: one can offer a kind whose actors run in another. So they get this list before it is complete.
-    const memberships: Membership[] = [];
-    this.#memberships = memberships;
-    const isKnownKind = (kind: string) =>
-      kindsNamed(kind, memberships, schemas).length > 0 || config.federation.some((entry) => entry.kind === kind);
-    const calls = new CallTable((names) => callTarget(names, memberships, schemas));
+    const transcoder = new Transcoder(schemas, config);
+
+    // Metrics and traces. Those of actors cost time for each message, so they are collected only if the HTTP API exports them.
     const tracing = Tracing.find();
-    this.#apiMetrics = new ApiMetrics(this.#registry, isKnownKind, calls, tracing);
-    this.#transcoder = new Transcoder(schemas, config);
-    const offers = new Offers({ config, schemas, transcoder: this.#transcoder, memberships, metrics: this.#apiMetrics, logger });
-    this.#offers = offers;
-    const connection = () => this.#nats?.connection;
-    const programs = new Programs({
-      config,
-      schemas,
-      transcoder: this.#transcoder,
-      turns: this.#turns,
-      registry: this.#registry,
-      tracing,
-      logger,
-    });
-    this.#programs = programs;
-    this.#ownKinds = new OwnKinds({ config, offers, programs, schemas, memberships, connection, registry: this.#registry });
-    // Actor metrics cost time for each message. Without the HTTP API, which exports them, they are not collected.
-    const actors = config.http === undefined ? undefined : new ActorMetricsRegistry(this.#registry);
-    this.#unhostedKinds = new UnhostedKinds(config, memberships, schemas);
-    const deps = {
-      ...{ memberships, schemas, transcoder: this.#transcoder, limits, certificates, logger, offers, hosted },
-      internal: this.#ownKinds.internal,
-      ownKinds: (membership: Membership) => this.#ownKinds.in(membership),
-      missingKinds: (membership: Membership) => this.#ownKinds.missingIn(membership),
-      unhostedKinds: (membership: Membership) => this.#unhostedKinds.in(membership),
-      telemetry: tracing && telemetry(opentelemetry),
-    };
-    for (const each of config.memberships) memberships.push(new Membership(each, { ...deps, metrics: actors?.of(each.name) }));
-    this.#federation = new Federation({ offers, memberships, registry: this.#registry, logger });
-    this.clusters = new GrainCaller(memberships, schemas, this.#transcoder, limits, this.#turns, offers.all);
-    this.#access = new Access(config.access, this.clusters);
+    const metrics = new CallMetrics(registry, tracing);
+    const actorMetrics = config.http && new ActorMetricsRegistry(registry);
+
+    // The clusters, and the kinds that their members host.
+    const deps = { schemas, transcoder, limits, certificates, logger, store: hosted.store, telemetry: tracing && telemetry(opentelemetry) };
+    const memberships = config.memberships.map((each) => new Membership(each, { ...deps, metrics: actorMetrics?.of(each.name) }));
+    const catalog = new KindCatalog(memberships, schemas);
+
+    // The kinds that this gateway hosts.
+    const context: SourceContext = { config, catalog, schemas, transcoder, turns, metrics, registry, logger };
+    const sources = new KindSources([
+      new HostSource(hosted), // host
+      new Federation(context), // federation
+      new NatsSource(context), // nats.publish
+      new Programs(context), // programs
+    ]);
+    for (const membership of memberships) membership.open(sources, memberships);
+
+    this.#logger = logger;
+    this.#config = config;
+    this.#schemas = schemas;
+    this.#certificates = certificates;
+    this.#transcoder = transcoder;
+    this.#metrics = metrics;
+    this.#memberships = memberships;
+    this.#catalog = catalog;
+    this.#sources = sources;
+    this.clusters = new GrainCaller({ catalog, schemas, transcoder, limits, turns });
+    this.#access = new Access(config.access, catalog);
+    this.#unhostedKinds = new UnhostedKinds(config, catalog, schemas);
     this.#state = new StateReader({
-      ...{ config: written, originOf, memberships, calls, clusters: this.clusters, metrics: this.#apiMetrics },
+      ...{ config: written, originOf, memberships, clusters: catalog, metrics },
       status: () => this.status(),
       doctor: () => this.doctor(),
       nats: () => this.#nats,
     });
-    watchMemberships(this.#registry, memberships);
-    watchSchemas(this.#registry, schemas);
-    watchCertificates(this.#registry, certificates);
-    watchStreams(this.#registry, () => this.#nats?.streams.ingestions ?? []);
-    if (nats !== undefined) watchNats(this.#registry, () => this.#nats?.connected === true);
-    watchParts(this.#registry, () => this.status());
+    watchMemberships(registry, memberships);
+    watchSchemas(registry, schemas);
+    watchCertificates(registry, certificates);
+    watchStreams(registry, () => this.#nats?.streams.ingestions ?? []);
+    if (config.nats !== undefined) watchNats(registry, () => this.#nats?.connected === true);
+    watchParts(registry, () => this.status());
   }
 
   get addresses(): GatewayAddresses {
@@ -169,11 +158,15 @@ class Gateway implements RunningGateway {
     await this.#openHttp();
     await Promise.all(this.#memberships.map((membership) => membership.listen()));
     this.#nats = this.#newNatsApi();
-    if (this.#nats !== undefined) this.#programs.connect(this.#nats.connection);
+    const nats = this.#nats?.connection;
+    if (nats !== undefined) for (const source of this.#sources.all) source.connect?.(nats);
     // From here on, each part starts, fails and recovers on its own.
-    await within(this.#ownKinds.prepare(), MAX_START_MS, signal);
+    const updateKinds = () => {
+      for (const membership of this.#memberships) membership.updateKinds();
+    };
+    await within(this.#sources.prepare({ schemas: this.#schemas, nats }, updateKinds), MAX_START_MS, signal);
     await within(Promise.all(this.#memberships.map((membership) => membership.start())), MAX_START_MS, signal);
-    this.#federation.start();
+    for (const source of this.#sources.all) source.start?.();
     const joined = this.#memberships.filter(({ cluster }) => cluster.joined);
     const unhosted = joined.flatMap((membership) => this.#unhostedKinds.in(membership));
     for (const text of new Set(unhosted.map(({ message }) => message))) this.#logger.warn({}, text);
@@ -183,7 +176,8 @@ class Gateway implements RunningGateway {
   }
 
   status(): ReadinessReport {
-    const memberships = Object.fromEntries(this.#memberships.map(({ name, status }) => [name, status]));
+    const notesOf = (each: Membership) => [...this.#unhostedKinds.in(each), ...this.#schemas.current.ignored].map(({ message }) => message);
+    const memberships = Object.fromEntries(this.#memberships.map((each) => [each.name, statusOf(each, () => notesOf(each))]));
     const nats: PartStatus | undefined =
       this.#config.nats === undefined ? undefined : (this.#nats?.status() ?? { ready: false, detail: 'not connected yet' });
     const hasMembership = this.#memberships.some(({ canCall }) => canCall);
@@ -200,6 +194,7 @@ class Gateway implements RunningGateway {
   doctor(): Promise<DoctorReport> {
     const parts = {
       memberships: this.#memberships,
+      catalog: this.#catalog,
       schemas: this.#schemas,
       certificates: this.#certificates,
       nats: this.#nats?.connection,
@@ -220,9 +215,7 @@ class Gateway implements RunningGateway {
     // Drain the calls after the APIs, because NATS can still deliver calls until it has removed this gateway from the queue group.
     await this.clusters.drain(deadline);
     // Actors of one membership may call actors of another, so no membership leaves before all activations have stopped.
-    const startedMs = performance.now();
-    await this.#programs.drain(Promise.all(this.#memberships.map((membership) => membership.stopActivations())), deadline);
-    await this.#offers.drain(startedMs);
+    await Promise.all(this.#memberships.map((membership) => membership.drain(deadline)));
     await Promise.all(this.#memberships.map((membership) => membership.leave()));
   }
 
@@ -230,8 +223,7 @@ class Gateway implements RunningGateway {
     if (this.#closed) return;
     this.#closed = true;
     this.clusters.stopWaiting();
-    this.#federation.close();
-    this.#programs.close();
+    for (const source of this.#sources.all) source.close?.();
     const natsClosed = this.#nats?.close(AbortSignal.timeout(NATS_CLOSING_MS)).catch(() => {});
     // A NATS server that does not reply must not keep this process in its clusters.
     if (natsClosed !== undefined) await within(natsClosed, NATS_CLOSING_MS);
@@ -253,11 +245,11 @@ class Gateway implements RunningGateway {
       tls: http.tls && this.#certificates.of(http.tls),
       origins: http.cors?.origins,
       clusters: this.clusters,
-      describeKind: (kind) => describeKind(kind, this.clusters, this.#schemas.current, this.#config.nats?.prefix),
+      describeKind: (kind) => this.#catalog.describe(kind, this.#config.nats?.prefix),
       status: () => this.status(),
       doctor: () => this.doctor(),
       registry: withProcessMetrics(this.#registry),
-      metrics: this.#apiMetrics,
+      metrics: this.#metrics,
       maxPayloadBytes: limits.maxPayload,
       maxInFlight: limits.inFlight,
       maxInFlightBytes: limits.inFlightBytes,
@@ -288,7 +280,7 @@ class Gateway implements RunningGateway {
       clusters: this.clusters,
       access: this.#access,
       turns: this.#turns,
-      metrics: this.#apiMetrics,
+      metrics: this.#metrics,
       logger: this.#logger,
     });
   }

@@ -1,18 +1,23 @@
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
-import type { KindInfo } from '../../src/gateway/api/cluster-client.ts';
-import { describeKind } from '../../src/gateway/clusters/kind-description.ts';
+import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
 import { exampleOf } from '../../src/gateway/transcode/example.ts';
 import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
+import { catalogOf, hosting } from '../gateway/kinds.ts';
 import { schemas } from '../gateway/transcode/orders.ts';
 import { run } from './run.ts';
 
 const methods = [{ name: 'Say', index: 0, input: 'shop.Line', output: 'shop.Order' }];
-const echo: KindInfo = { kind: 'Echo', membership: 'go', members: ['10.0.0.1:8090'], offeredIn: ['dotnet'], service: 'shop.Echo', methods };
-const kinds = [echo, { ...echo, kind: 'shop.Cart', offeredIn: [] }, { ...echo, kind: 'shop.Cart', membership: 'old', methods: [] }];
-const { http, url } = await startHttpApi({
-  describeKind: (kind) => describeKind(kind, { kinds: () => kinds }, schemas, 'grain'),
+const [go, old] = [hosting('go', ['Echo', 'shop.Cart']), hosting('old', ['shop.Cart', 'Plain'])];
+go.sources.all.push({
+  offersIn: () => [{ membership: 'dotnet', name: 'Echo', home: { membership: go, fullName: 'Echo' }, isAvailable: () => true }],
 });
+const current = {
+  findService: (kind: string) => (['Echo', 'shop.Cart'].includes(kind) ? { name: 'shop.Echo', methods } : undefined),
+  message: schemas.message.bind(schemas),
+};
+const catalog = catalogOf([go, old], { current } as unknown as LiveSchemas);
+const { http, url } = await startHttpApi({ describeKind: (kind) => catalog.describe(kind, 'grain') });
 after(() => http.close());
 
 it('protogate describe prints a kind, and commands to copy', async () => {
@@ -24,7 +29,7 @@ it('protogate describe prints a kind, and commands to copy', async () => {
     'Echo',
     '  membership: go',
     '  service: shop.Echo',
-    '  members: 10.0.0.1:8090',
+    '  members: h:1',
     '  offered in: dotnet',
     '',
     'Say: shop.Line → shop.Order',
@@ -40,7 +45,7 @@ it('protogate describe names the membership if several host the kind, and hides 
   assert.match(stdout, /^ {2}npx protogate call shop\.Cart ID Say '.*' --url http:\S+ --membership go$/m);
   assert.match(stdout, /^ {2}nats request grain\.shop%2ECart\.ID\.Say '.*' -H 'Grain-Membership: go'$/m);
   assert.match(stdout, /-H "Authorization: Bearer \$PROTOGATE_TOKEN"$/m);
-  assert.match(stdout, /^No schema describes the methods/m);
+  assert.match((await run(['describe', 'Plain', '--url', url])).stdout, /^No schema describes the methods/m);
   const unknown = await run(['describe', 'Ecko'], { env: { PROTOGATE_URL: url } });
   assert.deepEqual([unknown.code, unknown.stderr], [1, 'protogate: NO_SUCH_KIND: no member hosts the kind Ecko; did you mean Echo?\n']);
 });

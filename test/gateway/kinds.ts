@@ -1,32 +1,51 @@
+import type { CallNames, Resolved } from '../../src/gateway/api/clusters.ts';
 import { Turns } from '../../src/gateway/api/turns.ts';
 import { GrainCaller } from '../../src/gateway/clusters/grain-caller.ts';
+import { KindCatalog } from '../../src/gateway/clusters/kind-catalog.ts';
 import { KindDirectory } from '../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../src/gateway/clusters/membership.ts';
 import type { LimitsConfig } from '../../src/gateway/config/index.ts';
-import type { Offer } from '../../src/gateway/federation/offers.ts';
 import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
 import type { Transcoder } from '../../src/gateway/transcode/transcode.ts';
 import { ClusterTopology } from '../../src/member/cluster/index.ts';
 
-export const noFederation = [];
+type Schemas = Pick<LiveSchemas, 'current'>;
 
 /** A membership whose cluster has one member, which hosts these kinds. */
 export function hosting(name: string, kinds: readonly string[], joined = true) {
   return {
     name,
     kinds: new KindDirectory(new ClusterTopology(0n, [{ id: name, host: 'h', port: 1, kinds }], [], [])),
-    status: { ready: joined, detail: 'not a member yet' },
+    whyNotJoined: 'not a member yet',
+    sources: { all: [] as object[] },
     cluster: { joined, known: () => undefined, ownerOf: () => undefined },
   };
 }
 
-/** @param services names of the services that the schemas define */
+/** Schemas that define these services. Each has the method `Place`. */
+export function schemasWith(services: readonly string[]): Schemas {
+  const all = services.map((name) => ({ name, methods: [{ name: 'Place' }] }));
+  const findService = (name: string) => all.find((service) => `.${service.name}`.endsWith(`.${name}`));
+  return { current: { findService } } as unknown as Schemas;
+}
+
+export function catalogOf(memberships: readonly unknown[], schemas = schemasWith([])): KindCatalog {
+  return new KindCatalog(memberships as Membership[], schemas);
+}
+
+/** A membership without `request` passes it to its cluster. */
 export function callerOf(
   memberships: readonly unknown[],
-  services: readonly string[] = [],
-  offers: readonly Offer[] = noFederation,
-): GrainCaller {
-  const findService = (name: string) => services.map((service) => ({ name: service })).find((service) => service.name.endsWith(`.${name}`));
-  const schemas = { current: { findService } } as unknown as LiveSchemas;
-  return new GrainCaller(memberships as Membership[], schemas, {} as Transcoder, {} as LimitsConfig, new Turns(), offers);
+  schemas = schemasWith([]),
+  transcoder = {} as Transcoder,
+  limits = {} as LimitsConfig,
+) {
+  for (const each of memberships as Membership[]) each.request ??= (...args) => each.cluster.request(args[0], args[1], args[2], args[3]);
+  return new GrainCaller({ catalog: catalogOf(memberships, schemas), schemas, transcoder, limits, turns: new Turns() });
+}
+
+/** `Clusters.resolve` for fakes: the members of `m` host these kinds. */
+export function resolveIn(kinds: readonly string[], { kind: name }: CallNames): Resolved {
+  const kind = kinds.find((each) => each === name || each.endsWith(`.${name}`));
+  return { isKnown: kind !== undefined, kind, membership: kind && 'm', method: undefined };
 }

@@ -92,11 +92,6 @@ export class CallCapacity {
     return permit;
   }
 
-  /** Number of calls in flight. */
-  get calls(): number {
-    return this.#used.calls;
-  }
-
   /** Whether this call and a few more calls would be admitted. */
   hasRoom(kindName: string | undefined, target: CallTarget): boolean {
     const permit = this.#permitFor(kindName, target, 0);

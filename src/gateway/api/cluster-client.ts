@@ -131,8 +131,7 @@ export interface WhereOptions {
 }
 
 /**
- * Calls the virtual actors of all clusters that the gateway is a member of. The NATS API and the HTTP API use only this interface to access
- * clusters. All methods reject with a ProtogateError whose code is one of API_ERRORS.
+ * Calls the virtual actors of all clusters that the gateway has joined. All methods reject with a ProtogateError whose code is one of API_ERRORS.
  */
 export interface ClusterClient {
   call(call: AnyCall): Promise<GrainReply>;
@@ -141,11 +140,5 @@ export interface ClusterClient {
   /** Returns the location of a virtual actor. */
   where(kind: string, identity: string, options?: WhereOptions): Promise<ActivationInfo>;
   kinds(): readonly KindInfo[];
-  /**
-   * Returns the full name of a hosted kind for its full or short name. Returns undefined when no kind or several kinds match. Never throws.
-   */
-  kindNamed(name: string, membership?: string): string | undefined;
-  /** Whether the name in an access rule means the called kind. Returns undefined while this is not known (`gateway/clusters/kind-names.ts`). */
-  ruleMeans(name: string, called: string, membership?: string): boolean | undefined;
   members(): readonly MemberInfo[];
 }

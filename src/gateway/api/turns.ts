@@ -30,6 +30,11 @@ export class Turns {
   #arrived = false;
   #postponed = 0;
 
+  /** Does work on a body: at once if the body is small, otherwise in a turn of its own. See `next`. */
+  run<T>(group: string, bytes: number, work: () => T): T | Promise<Awaited<T>> {
+    return bytes > LARGE_BODY_BYTES ? (this.next(group).then(work) as Promise<Awaited<T>>) : work();
+  }
+
   /**
    * Resolves in a separate turn of the event loop. The group that has used the least time comes first. Within a group, the first caller
    * comes first.

@@ -1,11 +1,12 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import type { AnyCall, ClusterClient } from '../api/cluster-client.ts';
+import type { AnyCall } from '../api/cluster-client.ts';
+import type { Resolved } from '../api/clusters.ts';
 import type { AccessConfig } from '../config/index.ts';
 import type { HttpAccess, HttpTarget } from '../http-api/index.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
-import { AmbiguousKind } from './kind-names.ts';
+import { AmbiguousKind, type KindCatalog } from './kind-catalog.ts';
 
 /** Undefined: not known at the moment. */
 type Answer = boolean | undefined;
@@ -30,10 +31,10 @@ const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-k
  */
 export class Access implements HttpAccess {
   readonly #rules: readonly Rule[];
-  readonly #clusters: Pick<ClusterClient, 'ruleMeans'>;
+  readonly #catalog: Pick<KindCatalog, 'ruleMeans'>;
 
-  constructor(rules: readonly AccessConfig[], clusters: Pick<ClusterClient, 'ruleMeans'>) {
-    this.#clusters = clusters;
+  constructor(rules: readonly AccessConfig[], catalog: Pick<KindCatalog, 'ruleMeans'>) {
+    this.#catalog = catalog;
     this.#rules = rules.map((rule) => ({
       door: rule.door,
       subject: rule.subject === undefined ? undefined : SubjectPattern.parse(rule.subject),
@@ -50,7 +51,7 @@ export class Access implements HttpAccess {
   }
 
   /** @throws ProtogateError DENIED if no rule allows the call on this subject; AmbiguousKind if this is not known at the moment */
-  admitNats(subject: string, call: AnyCall): void {
+  admitNats(subject: string, call: AnyCall, resolved: Resolved): void {
     if (!this.restricts) return;
     const headers = Object.keys(call.headers).filter((name) => !COMMON_HEADER.test(name));
     const allowed = this.#anyRule(
@@ -58,7 +59,7 @@ export class Access implements HttpAccess {
         rule.door === 'nats' &&
         (rule.subject?.matches(subject) ?? true) &&
         headers.every((name) => rule.headers.includes(name.toLowerCase())) &&
-        this.#allowsCall(rule, call),
+        this.#allowsCall(rule, call, resolved),
     );
     if (allowed) return;
     const detail = headers.length === 0 ? '' : ` with the headers ${excerpt(headers.join(', '))} (access[].headers)`;
@@ -99,18 +100,18 @@ export class Access implements HttpAccess {
     if (typeof target === 'string') return rule.kinds === undefined && rule.methods === undefined;
     return (
       (target.method === undefined || (rule.methods?.includes(target.method) ?? true)) &&
-      this.#allowsKind(rule, target.kind, target.membership)
+      this.#allowsKind(rule, target.kind, target.resolved)
     );
   }
 
-  #allowsCall(rule: Rule, call: AnyCall): Answer {
+  #allowsCall(rule: Rule, call: AnyCall, resolved: Resolved): Answer {
     // Actors that are not virtual, and topics, have no kind, so a rule for certain kinds or methods does not allow them.
     if (!('kind' in call)) return rule.kinds === undefined && rule.methods === undefined;
-    return (rule.methods?.includes(call.method) ?? true) && this.#allowsKind(rule, call.kind, call.membership);
+    return (rule.methods?.includes(call.method) ?? true) && this.#allowsKind(rule, call.kind, resolved);
   }
 
-  #allowsKind({ kinds }: Rule, called: string, membership: string | undefined): Answer {
-    return kinds === undefined || anyOf(kinds, (kind) => this.#clusters.ruleMeans(kind, called, membership));
+  #allowsKind({ kinds }: Rule, called: string, resolved: Resolved): Answer {
+    return kinds === undefined || anyOf(kinds, (kind) => this.#catalog.ruleMeans(kind, called, resolved));
   }
 }
 

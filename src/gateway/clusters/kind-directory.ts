@@ -2,8 +2,7 @@ import { addressOf, ClusterTopology } from '../../member/cluster/index.ts';
 import { TOPIC_KIND } from '../../member/dialects/index.ts';
 import { REMINDERS_KIND } from '../../member/state/reminders.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
-import { homeClusterOf } from './offer-marker.ts';
-import { markedProgram } from './program-marker.ts';
+import { homeClusterOf, markedProgram } from './markers.ts';
 
 /** Kinds of the framework: topics, which every member hosts, reminders, and names that begin with `$`. */
 export function isSystemKind(kind: string): boolean {
@@ -57,7 +56,7 @@ export class KindDirectory {
     return this.#programs.size > 0 && this.#programs.has(kind);
   }
 
-  /** Full names of the hosted kinds with this short name. To find the kind that a name means, use `kindsNamed`. */
+  /** Full names of the hosted kinds with this short name. To find the kind that a name means, use `KindCatalog`. */
   withShortName(name: string): readonly string[] {
     return this.#fullNames.get(name) ?? [];
   }

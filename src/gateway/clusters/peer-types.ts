@@ -2,19 +2,17 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Cluster } from '../../member/cluster/index.ts';
 import { type Dialect, isClusterDialect } from '../../member/dialects/index.ts';
-import type { Offers } from '../federation/offers.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { findSharedArgument } from '../schemas/shared-argument.ts';
 import type { KindDirectory } from './kind-directory.ts';
 
 export interface PeerTypesDeps {
-  /** Name of the membership. */
-  readonly membership: string;
   readonly dialect: Dialect;
   /** `memberships[].wire.types` */
   readonly types: readonly string[];
   readonly schemas: Pick<LiveSchemas, 'current'>;
-  readonly offers: Pick<Offers, 'replyTypesIn'>;
+  /** See `KindSource.replyTypesIn`. */
+  readonly replyTypes: () => Iterable<string>;
   readonly logger: Logger;
 }
 
@@ -48,12 +46,12 @@ export class PeerTypes {
    * all types of this file.
    */
   declare({ remote }: Cluster, { kinds }: KindDirectory): void {
-    const { membership, dialect, schemas, offers } = this.#deps;
+    const { dialect, schemas } = this.#deps;
     for (const kind of kinds) {
       const service = schemas.current.findService(kind);
       if (service !== undefined) remote.guard.declareTypes(schemas.current.typesLinkedWith(service.name));
     }
-    const replyTypes = offers.replyTypesIn(membership);
+    const replyTypes = this.#deps.replyTypes();
     // The ids of Kotlin nodes do not show which messages are replies.
     if (isClusterDialect(dialect)) remote.guard.declareReplyTypes(replyTypes);
     else remote.guard.declareTypes(replyTypes);

@@ -1,7 +1,7 @@
 import { VERSION } from '../../common/version.ts';
 import { addressOf } from '../../member/cluster/index.ts';
 import type { ClusterClient } from '../api/cluster-client.ts';
-import type { ReadinessReport } from '../api/readiness.ts';
+import type { PartStatus, ReadinessReport } from '../api/readiness.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { GatewayConfig, LoadedConfig } from '../config/index.ts';
 import { describeConfig } from '../config/print.ts';
@@ -9,8 +9,7 @@ import { formatOrigin } from '../config/problem.ts';
 import type { DoctorReport } from '../doctor/check.ts';
 import type { NatsApi } from '../nats-api/nats-api.ts';
 import { DURATION_BOUNDS_MS } from '../telemetry/call-counts.ts';
-import type { CallTable } from '../telemetry/call-table.ts';
-import type { ApiMetrics } from '../telemetry/metrics.ts';
+import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import type { ConfigValue, GatewayState, KindState, MembershipState, StreamState } from './gateway-state.ts';
 import { LoopDelay } from './loop-delay.ts';
 import { MemberStates } from './member-states.ts';
@@ -24,8 +23,7 @@ export interface StateReaderOptions {
   readonly clusters: Pick<ClusterClient, 'kinds' | 'members'>;
   readonly status: () => ReadinessReport;
   readonly doctor: () => Promise<DoctorReport>;
-  readonly metrics: Pick<ApiMetrics, 'inFlight'>;
-  readonly calls: CallTable;
+  readonly metrics: Pick<CallMetrics, 'inFlight' | 'byMethod'>;
   /** Undefined until the gateway has created it. */
   readonly nats: () => NatsApi | undefined;
 }
@@ -34,6 +32,8 @@ export interface StateReaderOptions {
 const MIN_AGE_MS = 500;
 /** A state with thousands of members or kinds is created less often: at most in this share of the time. */
 const MAX_SHARE = 1 / 20;
+/** Members can host any number of kinds over time. The state has only the newest rows. */
+const MAX_CALL_ROWS = 1000;
 const STREAMS_MS = 1000;
 const DEAD_LETTERS_MS = 5000;
 const FINDINGS_MS = 30_000;
@@ -54,9 +54,8 @@ export class StateReader {
   #costMs = 0;
 
   constructor(options: StateReaderOptions) {
-    const { memberships, clusters, calls } = options;
+    const { memberships, clusters } = options;
     this.#options = options;
-    for (const membership of memberships) membership.watch(() => calls.forgetNames());
     const listed = (name: string) =>
       clusters
         .members()
@@ -75,7 +74,7 @@ export class StateReader {
   }
 
   async #read(): Promise<GatewayState> {
-    const { status, metrics, calls, nats } = this.#options;
+    const { status, metrics, nats } = this.#options;
     const [streams, deadLetters, findings] = await Promise.all([
       this.#streams.latest(),
       this.#deadLetters.latest(),
@@ -84,20 +83,23 @@ export class StateReader {
     const startedMs = performance.now();
     this.#config ??= this.#describeConfig();
     const { user, system } = process.cpuUsage();
+    const readiness = status();
     const state = {
       at: Date.now(),
       version: VERSION,
       startedAt: this.#startedAt,
-      readiness: status(),
+      readiness,
       process: {
         inFlight: metrics.inFlight,
         eventLoopDelayMs: Math.round(this.#loopDelay.take()),
         memoryBytes: process.memoryUsage.rss(),
         cpuMs: Math.round((user + system) / 1000),
       },
-      memberships: Array.from(this.#members, ([membership, members]) => stateOf(membership, members)),
+      memberships: Array.from(this.#members, ([membership, members]) =>
+        stateOf(membership, readiness.memberships[membership.name]!, members),
+      ),
       kinds: this.#kinds(),
-      calls: Array.from(calls.entries, ({ counts, ...names }) => ({ ...names, ...counts })),
+      calls: metrics.byMethod.slice(-MAX_CALL_ROWS),
       durationBoundsMs: DURATION_BOUNDS_MS,
       routes: nats()?.routes ?? [],
       ...(streams && { streams }),
@@ -160,8 +162,8 @@ export class StateReader {
   }
 }
 
-function stateOf(membership: Membership, members: MemberStates): MembershipState {
-  const { name, dialect, clusterName, cluster, status } = membership;
+function stateOf(membership: Membership, status: PartStatus, members: MemberStates): MembershipState {
+  const { name, dialect, clusterName, cluster } = membership;
   const { role, lookup, joined, address } = cluster;
   return { name, dialect: dialect.name, cluster: clusterName, role, lookup, joined, ...status, address, members: members.current() };
 }

@@ -1,4 +1,5 @@
 import type { RecentProblem } from '../../common/recent-problems.ts';
+import type { KindCatalog } from '../clusters/kind-catalog.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { Certificates } from '../config/certificates.ts';
 import type { ConfigEntry, GatewayConfig } from '../config/index.ts';
@@ -41,6 +42,7 @@ export interface Subject {
   readonly config: GatewayConfig;
   /** Before joining, these are clients. So they are not in any member list. */
   readonly memberships: readonly Membership[];
+  readonly catalog: KindCatalog;
   readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
   readonly certificates: Certificates;
   /** Undefined without a `nats` section. It is perhaps not connected. */

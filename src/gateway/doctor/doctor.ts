@@ -80,7 +80,7 @@ async function runCompletely({ group, title, run }: Check, subject: Subject): Pr
 /** A finding for each membership without the members that the checks of a group examine. */
 async function gapsIn(memberships: readonly Membership[], group: Group, { contacts }: Subject): Promise<readonly Gap[]> {
   const gap = ({ name }: Membership, detail: string) => ({ status: 'skipped', detail, membership: name }) as const;
-  if (group === 'kinds') return memberships.filter(({ cluster }) => !cluster.joined).map((each) => gap(each, each.status.detail));
+  if (group === 'kinds') return memberships.filter(({ cluster }) => !cluster.joined).map((each) => gap(each, each.whyNotJoined));
   if (group !== 'consul' && group !== 'members') return [];
   const known = await contacts();
   const examined = known.filter(({ failure }) => group === 'consul' || failure === undefined);

@@ -3,11 +3,10 @@ import { prefixed } from '../../common/problem.ts';
 import { hasActor } from '../../member/cluster/liveness/probe.ts';
 import { isClusterDialect, lookupError } from '../../member/dialects/index.ts';
 import { keyOf } from '../checks/federation.ts';
-import { kindsNamed, onlyKind, unhostedHint } from '../clusters/kind-names.ts';
 import type { Membership } from '../clusters/membership.ts';
+import { UnhostedKinds } from '../clusters/unhosted-kinds.ts';
 import { HomeKind } from '../federation/home-kind.ts';
-import { conflictingMembers, describeConflict, offeredName } from '../federation/offers.ts';
-import { UnhostedKinds } from '../hosting/unhosted-kinds.ts';
+import { conflictingMembers, describeConflict, offeredName } from '../federation/offer.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { listed, problemIn } from './finding.ts';
@@ -30,9 +29,9 @@ export const kindChecks: readonly Check[] = [
 ];
 
 function checkKinds(membership: Membership, subject: Subject): readonly Finding[] {
-  const { config, memberships, schemas } = subject;
+  const { config, catalog, schemas } = subject;
   const { name, kinds, cluster } = membership;
-  const findings: Finding[] = new UnhostedKinds({ ...config, federation: [] }, memberships, schemas)
+  const findings: Finding[] = new UnhostedKinds({ ...config, federation: [] }, catalog, schemas)
     .in(membership)
     .map((problem) => ({ ...problemIn(problem, 'correct the name, or start the members that host the kind'), status: 'warning' }));
   // If this gateway hosts actors, perhaps it only gets calls.
@@ -52,15 +51,14 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
   return findings.map((finding) => ({ membership: name, ...finding }));
 }
 
-async function probe({ probe: wanted, config, isRunning, memberships, schemas, signal }: Subject): Promise<readonly Finding[]> {
+async function probe({ probe: wanted, config, isRunning, catalog, schemas, signal }: Subject): Promise<readonly Finding[]> {
   if (wanted === undefined) throw new NotChecked('add --probe KIND/ID: it activates this actor');
   const remedy = 'correct --probe, or start the members that host the kind';
   try {
-    const found = onlyKind(wanted.kind, kindsNamed(wanted.kind, memberships, schemas));
+    const found = catalog.find(wanted.kind);
     if (found === undefined && !isRunning && hasProgram(config, schemas, wanted.kind))
       return [{ status: 'skipped', title: `no member hosts ${wanted.kind} yet`, detail: ONLY_WHILE_RUNNING }];
-    if (found === undefined)
-      return [problemIn(prefixed(`no member hosts the kind ${wanted.kind}`, unhostedHint(wanted.kind, memberships)), remedy)];
+    if (found === undefined) return [problemIn(prefixed(`no member hosts the kind ${wanted.kind}`, catalog.hint(wanted.kind)), remedy)];
     const { membership, kind } = found;
     const startedMs = performance.now();
     const result = await membership.cluster.get(wanted.identity, kind, signal);
@@ -86,19 +84,18 @@ async function probe({ probe: wanted, config, isRunning, memberships, schemas, s
 
 /** Reports for each entry who hosts the kind, and the name that callers use. */
 function checkFederation(subject: Subject): readonly Finding[] {
-  const { config, isRunning, memberships, schemas } = subject;
+  const { config, isRunning, catalog, schemas } = subject;
   if (config.federation.length === 0) throw new NotChecked('the configuration has no federation');
-  const membershipOf = (name: string) => memberships.find((membership) => membership.name === name)!;
   return config.federation.flatMap((entry, index): readonly Finding[] => {
     const key = keyOf(entry, index);
-    const from = membershipOf(entry.from);
-    const unknown = ({ name, status }: Membership): Finding => ({
+    const from = catalog.membership(entry.from);
+    const unknown = ({ name, whyNotJoined }: Membership): Finding => ({
       status: 'skipped',
       title: `${key}: the members of ${name} are not known`,
-      detail: status.detail,
+      detail: whyNotJoined,
     });
     if (!from.cluster.joined) return [unknown(from)];
-    const home = new HomeKind(() => from, entry.kind, schemas);
+    const home = new HomeKind(entry.kind, from, catalog, schemas);
     const { fullName } = home;
     if (fullName === undefined && !isRunning && hasProgram(config, schemas, entry.kind, entry.from))
       return [
@@ -114,14 +111,14 @@ function checkFederation(subject: Subject): readonly Finding[] {
     }
     if (fullName === undefined) {
       const named = { key, kind: entry.kind, membership: entry.from, to: entry.to };
-      const unhosted = new UnhostedKinds(config, memberships, schemas).describeKind(named);
+      const unhosted = new UnhostedKinds(config, catalog, schemas).describeKind(named);
       return [problemIn(unhosted, `correct ${key}.kind, or start the members that host it`)];
     }
     const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, schemas.current);
     if (problem !== undefined) return [problemIn(prefixed(`${key}: `, problem))];
     return entry.to.map((target): Finding => {
-      const { cluster, dialect } = membershipOf(target);
-      if (!cluster.joined) return unknown(membershipOf(target));
+      const { cluster, dialect } = catalog.membership(target);
+      if (!cluster.joined) return unknown(catalog.membership(target));
       const offer = { home, homeCluster: from.clusterName, membership: target, name: offeredName(entry, home, dialect) };
       const conflicts = conflictingMembers(offer, cluster.members);
       if (conflicts.length > 0) return problemIn(describeConflict(offer, conflicts));

@@ -3,6 +3,8 @@ import { silentLogger } from '../../common/logger.ts';
 import { isFree } from '../../common/port.ts';
 import { within } from '../../common/waiting.ts';
 import { checkedAgainst } from '../checks/schemas.ts';
+import { KindCatalog } from '../clusters/kind-catalog.ts';
+import { KindSources } from '../clusters/kind-sources.ts';
 import { Membership } from '../clusters/membership.ts';
 import { Certificates } from '../config/certificates.ts';
 import type { GatewayConfig, MembershipConfig } from '../config/index.ts';
@@ -32,18 +34,11 @@ export async function openSubject(
   setMaxListeners(0, signal);
   const certificates = new Certificates(config, logger);
   const schemas = new LiveSchemas({ ...checkedAgainst(config), logger });
-  const memberships: Membership[] = [];
-  const deps = {
-    ...{ memberships, schemas, certificates, logger, limits: config.limits, transcoder: new Transcoder(schemas, config) },
-    // This process hosts nothing, and offers no kinds.
-    hosted: { kindsIn: () => [], store: undefined },
-    ownKinds: () => [],
-    missingKinds: () => [],
-    unhostedKinds: () => [],
-    internal: [],
-    offers: { checkMembers() {}, checkHomes: async () => {}, drain: async () => {}, replyTypesIn: () => [], withheldIn: () => [] },
-  };
-  for (const each of config.memberships) memberships.push(new Membership(await asClient(each), deps));
+  const deps = { schemas, certificates, logger, limits: config.limits, transcoder: new Transcoder(schemas, config) };
+  const memberships = await Promise.all(config.memberships.map(async (each) => new Membership(await asClient(each), deps)));
+  const catalog = new KindCatalog(memberships, schemas);
+  // This process hosts nothing.
+  for (const membership of memberships) membership.open(new KindSources([]), memberships);
   const nats = config.nats && new NatsConnection({ ...natsOptions(config.nats, certificates), name: 'protogate doctor', logger });
   const bucket = config.nats?.schemaBucket;
   const files =
@@ -61,7 +56,7 @@ export async function openSubject(
   ];
   await within(Promise.allSettled(parts), MAX_START_MS, signal).catch(() => {});
   return {
-    subject: { config, memberships, schemas, certificates, nats, isRunning: false, probe, signal },
+    subject: { config, memberships, catalog, schemas, certificates, nats, isRunning: false, probe, signal },
     async close() {
       await Promise.all([
         ...memberships.map((membership) => membership.leave()),

@@ -5,11 +5,9 @@ import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, type RootContext, Stopping, Touch } from '../../member/actor/index.ts';
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import { toApiError } from '../api/api-error.ts';
-import type { CallCapacity, Permit } from '../api/call-capacity.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
-import type { OutcomeCode } from '../telemetry/call-counts.ts';
-import type { ApiMetrics } from '../telemetry/metrics.ts';
-import { ObservedCall } from '../telemetry/observed-call.ts';
+import { type CallPath, OK } from '../calls/call-path.ts';
+import type { Outcome } from '../telemetry/call-counts.ts';
 import type { HomeKind } from './home-kind.ts';
 import { ForwardingLoop, withPassedEntry } from './passed-entries.ts';
 import type { TranslatedRequest, Translation } from './translation.ts';
@@ -23,17 +21,12 @@ const MAX_WATCHED_IDLE_MS = 15 * 60_000;
 /** The parts that all activations of one offered kind share. */
 export interface OfferedKind {
   readonly home: HomeKind;
-  /** Names of the memberships of the callers and of the actors, for the metrics. */
-  readonly from: string;
-  readonly membership: string;
   /** Describes the federation entry: the kind and both clusters. See `withPassedEntry`. */
   readonly entry: string;
   readonly translation: Translation;
   /** Time limit of a call, in ms. */
   readonly timeoutMs: number;
-  /** Each kind has its own capacity in each cluster, so that a kind without replies, or the callers of one cluster, do not block others. */
-  readonly capacity: CallCapacity;
-  readonly metrics: ApiMetrics;
+  readonly path: CallPath;
   readonly logger: Logger;
 }
 
@@ -81,7 +74,7 @@ export class FederatedActor implements VirtualActor {
 
   receive({ message, sender, headers }: Context): void {
     // Forward the next message without waiting for this reply.
-    if (message instanceof EncodedMessage) void this.#forward(this.#translate(message), sender, headers);
+    if (message instanceof EncodedMessage) this.#forward(this.#translate(message), sender, headers);
     else if (message instanceof Stopping) this.#watch?.ended.abort();
     else if (sender !== undefined && !(message instanceof Touch))
       this.#sendError(sender, new ProtogateError('BAD_REQUEST', 'framework messages are not forwarded'));
@@ -106,44 +99,46 @@ export class FederatedActor implements VirtualActor {
     }
   }
 
-  /** Never rejects. */
-  async #forward(translated: TranslatedRequest | Error, sender: PID | undefined, headers: Headers | undefined): Promise<void> {
-    const { from, membership, capacity, home, logger, metrics, translation } = this.#kind;
+  #forward(translated: TranslatedRequest | Error, sender: PID | undefined, headers: Headers | undefined): void {
+    const { path, home } = this.#kind;
+    const identity = this.#identity;
+    const valid = translated as TranslatedRequest;
     this.#idleSinceMs = undefined;
-    const method = translated instanceof Error ? undefined : translated.method?.name;
-    const observed = ObservedCall.ofRequest(metrics, 'federation', { from, membership, kind: home.name, method, headers });
-    if (metrics.tap.isOpen) observed.tapped = { kind: home.name, identity: this.#identity, ...(method !== undefined && { method }) };
-    let code: OutcomeCode = 'OK';
-    let problem: string | undefined;
-    let permit: Permit | undefined;
-    try {
-      if (translated instanceof Error) throw translated;
-      const { typeName, data } = translated.request;
-      const bytes = data.length + heldBytes(this.#identity, typeName) + headerBytes(headers);
-      permit = capacity.acquire(home.name, { identity: this.#identity }, bytes);
-      const received = await observed.run(() => this.#call(translated, sender !== undefined, headers));
-      if (sender !== undefined) {
-        if (!(received instanceof EncodedMessage))
-          throw new ProtogateError('GRAIN_FAILED', `${home.name} replied with a framework message`);
-        const reply = translation.reply(received, translated.method);
-        if (translation.isError(reply)) code = 'GRAIN_FAILED';
-        this.#root.send(sender, reply);
-      }
-    } catch (thrown) {
-      const error = toApiError(thrown);
-      code = error.code;
-      problem = error.message;
-      const isReported = this.#sendError(sender, error);
-      if (thrown instanceof ForwardingLoop)
-        limited(logger, 'federation loop', home.name)?.error({ kind: home.name }, `federation: ${thrown.message}`);
-      else if (!isReported || code === 'INTERNAL')
-        limited(logger, 'federation call', `${home.name} ${code}`)?.warn(
-          { kind: home.name, identity: this.#identity, err: thrown },
-          'cannot forward a message',
-        );
+    void path.run({
+      read: () => ({ kind: home.name, identity, method: valid.method?.name, headers }),
+      admit: () => {
+        if (translated instanceof Error) throw translated;
+      },
+      load: () => ({
+        target: { identity },
+        bytes: valid.request.data.length + heldBytes(identity, valid.request.typeName) + headerBytes(headers),
+      }),
+      send: async () => this.#reply(await this.#call(valid, sender !== undefined, headers), valid, sender),
+      fail: (thrown) => this.#fail(thrown, sender),
+    });
+  }
+
+  #reply(received: unknown, { method }: TranslatedRequest, sender: PID | undefined): Outcome {
+    if (sender === undefined) return OK;
+    const { home, translation } = this.#kind;
+    if (!(received instanceof EncodedMessage)) throw new ProtogateError('GRAIN_FAILED', `${home.name} replied with a framework message`);
+    const reply = translation.reply(received, method);
+    this.#root.send(sender, reply);
+    return translation.isError(reply) ? { code: 'GRAIN_FAILED' } : OK;
+  }
+
+  #fail(thrown: unknown, sender: PID | undefined): Outcome {
+    const { home, logger } = this.#kind;
+    const error = toApiError(thrown);
+    const { code, message } = error;
+    const isReported = this.#sendError(sender, error);
+    if (thrown instanceof ForwardingLoop)
+      limited(logger, 'federation loop', home.name)?.error({ kind: home.name }, `federation: ${thrown.message}`);
+    else if (!isReported || code === 'INTERNAL') {
+      const fields = { kind: home.name, identity: this.#identity, err: thrown };
+      limited(logger, 'federation call', `${home.name} ${code}`)?.warn(fields, 'cannot forward a message');
     }
-    if (permit !== undefined) capacity.release(permit);
-    observed.end(code, problem);
+    return { code, problem: message };
   }
 
   /**

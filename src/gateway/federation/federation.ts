@@ -1,126 +1,154 @@
-import type { Registry } from 'prom-client';
-import { limited } from '../../common/limited.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Member } from '../../member/cluster/index.ts';
+import { until, within } from '../../common/waiting.ts';
+import type { ClusterKind, Member } from '../../member/cluster/index.ts';
+import { CallCapacity } from '../api/call-capacity.ts';
+import { CallPath } from '../calls/call-path.ts';
+import { keyOf } from '../checks/federation.ts';
+import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';
+import { offerMarker } from '../clusters/markers.ts';
 import type { Membership } from '../clusters/membership.ts';
-import { readGauge } from '../telemetry/metrics.ts';
-import { conflictingMembers, describeConflict, describeLeft, gatewaysOf, hostsOf, type Offer, type Offers } from './offers.ts';
+import { ConfigError, type FederationConfig } from '../config/index.ts';
+import { FederatedActor, type OfferedKind } from './federated-actor.ts';
+import { HomeKind } from './home-kind.ts';
+import { describeConflict, describeLeft, gatewaysOf, hostsOf, type Offer, offeredName } from './offer.ts';
+import { OfferWatch } from './offer-watch.ts';
+import { Translation } from './translation.ts';
 
-/** A withheld kind is offered when no member has hosted it for this time, in ms. Members that host it may only be restarting. */
-const RELEASE_DELAY_MS = 60_000;
-const CHECK_MS = 1000;
-/** A kind is left to other gateways when its home cluster was lost for this number of checks. Joining again would cost more than a short loss. */
-const MAX_LOST_CHECKS = 60;
+/** A proxy can stop soon, because it has no state. */
+const IDLE_TIMEOUT_MS = 60_000;
+/**
+ * C# sends a call again after 5 s without a reply. If this process was stalled, both calls arrive at the same time. Members remove a process
+ * that is stalled for longer than this time.
+ */
+const DEDUPLICATION_WINDOW_MS = 10_000;
+/** How long a membership that leaves waits for the replies to forwarded calls, in ms. */
+const DRAIN_MS = 3000;
+/** How long a cluster is not joined because the home cluster of an offered kind cannot be reached yet, in ms. */
+const REACH_MS = 3000;
 
-export interface FederationOptions {
-  readonly offers: Pick<Offers, 'all' | 'whyNotHosted' | 'setNotHosted'>;
-  readonly memberships: readonly Membership[];
-  readonly registry: Registry;
-  readonly logger: Logger;
-}
+/** Offers kinds to the members of other clusters (docs/federation.md). */
+export class Federation implements KindSource {
+  readonly needs: readonly Need[];
+  readonly #context: SourceContext;
+  readonly #offers: readonly Offer[];
+  readonly #watch: OfferWatch;
 
-/** Watches the offered kinds while the gateway runs (docs/federation.md). */
-export class Federation {
-  readonly #options: FederationOptions;
-  /** For each offer: how many checks in a row have found that only other gateways may reach the home cluster. */
-  readonly #lostChecks = new Map<Offer, number>();
-  #checking: NodeJS.Timeout | undefined;
-
-  constructor(options: FederationOptions) {
-    this.#options = options;
-    readGauge(options.registry, {
-      name: 'protogate_federation_conflicts',
-      help: '1 while other members host a kind that this gateway offers: then calls can reach the wrong actor.',
-      labelNames: ['membership', 'kind'],
-      read: () =>
-        options.offers.all.map((offer) => [
-          { membership: offer.membership, kind: offer.name },
-          this.#conflictsOf(offer).length > 0 ? 1 : 0,
-        ]),
-    });
+  constructor(context: SourceContext) {
+    const { config, catalog, registry, logger } = context;
+    this.#context = context;
+    this.#offers = config.federation.flatMap((entry, index) => this.#offersOf(entry, keyOf(entry, index)));
+    this.#watch = new OfferWatch({ offers: this.#offers, catalog, registry, logger });
+    this.needs = this.#offers.length > 0 ? ['schemas'] : [];
   }
 
-  /**
-   * Logs when members can call an offered kind, and every conflict. Offers withheld kinds when their conflict has ended. Call it after the memberships
-   * have joined.
-   */
+  offersIn({ name }: Membership): readonly Offer[] {
+    return this.#offers.filter((offer) => offer.membership === name);
+  }
+
+  kindsIn(membership: Membership): readonly ClusterKind[] {
+    return this.offersIn(membership).flatMap(({ kind, name, homeCluster, notHosted }) =>
+      notHosted ? [] : [kind, offerMarker(name, homeCluster)],
+    );
+  }
+
+  missingIn(membership: Membership, hasNeeds: boolean): readonly string[] {
+    const canHost = hasNeeds && membership.cluster.role !== 'client';
+    return this.offersIn(membership).flatMap(({ name, notHosted }) => (notHosted === 'left' || (!notHosted && !canHost) ? name : []));
+  }
+
+  problemsIn(membership: Membership): readonly string[] {
+    const withheld = this.offersIn(membership).flatMap(({ name, notHosted }) => (notHosted === 'withheld' ? name : []));
+    return withheld.length === 0 ? [] : [`does not offer ${withheld.join(', ')} because other members host it`];
+  }
+
+  replyTypesIn(membership: Membership): Iterable<string> {
+    const { current } = this.#context.schemas;
+    return this.offersIn(membership).flatMap(({ home }) =>
+      home.service === undefined ? [] : [...current.typesLinkedWith(home.service.name)],
+    );
+  }
+
+  /** @throws ConfigError if this process does not host a kind from now on. The next attempt joins without it */
+  async checkMembers(membership: Membership, members: readonly Member[]): Promise<void> {
+    const offers = this.offersIn(membership);
+    withholdHostedKinds(offers, members);
+    await leaveUnreachableKinds(offers, members);
+  }
+
   start(): void {
-    const { offers, logger } = this.#options;
-    for (const offer of offers.all) {
-      const { home, name, membership } = offer;
-      let wasAvailable = false;
-      let releasing: NodeJS.Timeout | undefined;
-      const onMembers = () => {
-        const isAvailable = offer.isAvailable();
-        if (isAvailable && !wasAvailable)
-          logger.info({}, `federation: ${home.name} (${home.membership.name}) is available in ${membership} as ${name}`);
-        wasAvailable = isAvailable;
-        const { joined, members } = this.#membershipOf(offer).cluster;
-        const conflicts = this.#conflictsOf(offer);
-        if (conflicts.length > 0)
-          limited(logger, `federation conflict ${membership}/${name}`)?.error(
-            { membership, kind: name },
-            `federation: ${describeConflict(offer, conflicts).message}`,
-          );
-        if (offers.whyNotHosted(offer) === 'withheld' && joined && hostsOf(offer, members).length === 0) {
-          releasing ??= setTimeout(() => {
-            releasing = undefined;
-            this.#host(offer);
-          }, RELEASE_DELAY_MS).unref();
-          return;
-        }
-        clearTimeout(releasing);
-        releasing = undefined;
-      };
-      this.#membershipOf(offer).watch(onMembers);
-      onMembers();
-    }
-    this.#checking = setInterval(() => {
-      for (const offer of offers.all) this.#checkHome(offer);
-    }, CHECK_MS).unref();
+    this.#watch.start();
+  }
+
+  async drain(membership: Membership, stopping: Promise<void>): Promise<void> {
+    const endMs = performance.now() + DRAIN_MS;
+    await stopping;
+    await within(Promise.all(this.offersIn(membership).map(({ path }) => path.table.inFlight.idle())), endMs - performance.now());
   }
 
   close(): void {
-    clearInterval(this.#checking);
+    this.#watch.close();
   }
 
-  /** Leaves a kind to other gateways while this one cannot reach the home cluster. */
-  #checkHome(offer: Offer): void {
-    const { offers } = this.#options;
-    const reason = offers.whyNotHosted(offer);
-    const membership = this.#membershipOf(offer);
-    const { joined, members, memberId } = membership.cluster;
-    if (!joined) return;
-    const others = gatewaysOf(offer, members).filter(({ id }) => id !== memberId);
-    if (offer.home.membership.cluster.joined || others.length === 0) {
-      this.#lostChecks.delete(offer);
-      if (reason === 'left') this.#host(offer);
-      return;
-    }
-    if (reason !== undefined) return;
-    const checks = (this.#lostChecks.get(offer) ?? 0) + 1;
-    this.#lostChecks.set(offer, checks);
-    // All gateways may have lost the home cluster. They leave one after the other, so that the last one can reply with an error.
-    const earlier = others.filter(({ id }) => id < memberId).length;
-    if (checks < MAX_LOST_CHECKS * (1 + earlier)) return;
-    offers.setNotHosted(offer, 'left');
-    this.#options.logger.warn({}, `federation: ${describeLeft(offer)}`);
-    membership.updateKinds();
+  #offersOf(entry: FederationConfig, key: string): readonly Offer[] {
+    const { config, catalog, schemas, transcoder, metrics, logger } = this.#context;
+    const from = catalog.membership(entry.from);
+    const home = new HomeKind(entry.kind, from, catalog, schemas);
+    const homeCluster = from.clusterName;
+    return entry.to.map((target) => {
+      const to = catalog.membership(target);
+      const translation = new Translation({
+        kind: entry.kind,
+        callers: to.dialect,
+        home: from.dialect,
+        methods: () => home.service?.methods,
+        isKnownAtHome: (typeName) => from.canReceive(typeName, entry.kind),
+        isKnownToCallers: (typeName) => to.canReceive(typeName, entry.kind),
+        check: (message) => transcoder.check(message),
+        canReadErrors: () => to.cluster.remote.guard.canRead(to.dialect.grain.errorTypeName),
+      });
+      const path = new CallPath({
+        origin: { door: 'federation', memberships: { from: target, to: entry.from } },
+        metrics,
+        kinds: home,
+        // Each kind has its own capacity in each cluster, so that a kind without replies, or the callers of one cluster, do not block others.
+        capacity: new CallCapacity({ maxCalls: config.limits.inFlight, maxBytes: config.limits.inFlightBytes }),
+      });
+      const description = `${entry.kind} from ${homeCluster} to ${to.clusterName}`;
+      const offered: OfferedKind = { home, translation, path, logger, entry: description, timeoutMs: entry.timeout };
+      const name = offeredName(entry, home, to.dialect);
+      const kind: ClusterKind = {
+        names: name,
+        idleTimeoutMs: IDLE_TIMEOUT_MS,
+        deduplicationWindowMs: DEDUPLICATION_WINDOW_MS,
+        create: (init) => new FederatedActor(offered, init),
+      };
+      const isAvailable = () => {
+        const { joined, members, obstacle, remote } = to.cluster;
+        // Kotlin nodes do not list gateways.
+        const isHosted = obstacle === undefined && remote.hostedKinds.has(name);
+        return joined && (isHosted || gatewaysOf({ name, homeCluster }, members).length > 0);
+      };
+      return { key, home, homeCluster, membership: target, name, kind, path, isAvailable, notHosted: undefined };
+    });
   }
+}
 
-  #host(offer: Offer): void {
-    this.#options.offers.setNotHosted(offer, undefined);
-    this.#membershipOf(offer).updateKinds();
-  }
+/**
+ * Withholds the kinds that members host themselves. Ignores gateways that forward a kind to another home cluster. Otherwise the home cluster of
+ * a kind could not be changed in one gateway after the other.
+ * @throws ConfigError if a kind is withheld from now on
+ */
+function withholdHostedKinds(offers: readonly Offer[], members: readonly Member[]): void {
+  const hosted = offers.filter((offer) => offer.notHosted !== 'withheld' && hostsOf(offer, members).length > 0);
+  for (const offer of hosted) offer.notHosted = 'withheld';
+  if (hosted.length > 0)
+    throw new ConfigError(hosted.map((offer) => ({ key: offer.key, ...describeConflict(offer, hostsOf(offer, members)) })));
+}
 
-  /** A withheld kind has no conflicts: this gateway gets no calls of it. */
-  #conflictsOf(offer: Offer): readonly Member[] {
-    return this.#options.offers.whyNotHosted(offer) === 'withheld'
-      ? []
-      : conflictingMembers(offer, this.#membershipOf(offer).cluster.members);
-  }
-
-  #membershipOf(offer: Offer): Membership {
-    return this.#options.memberships.find(({ name }) => name === offer.membership)!;
-  }
+/** Leaves a kind to the other gateways that offer it, if its home cluster cannot be reached. @throws ConfigError if a kind is left from now on */
+async function leaveUnreachableKinds(offers: readonly Offer[], members: readonly Member[]): Promise<void> {
+  const shared = offers.filter((offer) => !offer.notHosted && gatewaysOf(offer, members).length > 0);
+  await until(() => shared.every(({ home }) => home.membership.isReachable), REACH_MS);
+  const unreachable = shared.filter(({ home }) => !home.membership.isReachable);
+  for (const offer of unreachable) offer.notHosted = 'left';
+  if (unreachable.length > 0) throw new ConfigError(unreachable.map((offer) => ({ key: offer.key, message: describeLeft(offer) })));
 }

@@ -12,12 +12,11 @@ import {
   Stopping,
   Terminated,
 } from '../../member/actor/index.ts';
-import type { ClusterRequestOptions } from '../../member/cluster/index.ts';
 import { lookupError } from '../../member/dialects/index.ts';
-import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
+import type { CallNames, Resolved } from '../api/clusters.ts';
+import type { KindCatalog } from '../clusters/kind-catalog.ts';
 import type { KindDirectory } from '../clusters/kind-directory.ts';
-import { kindsNamed, onlyKind } from '../clusters/kind-names.ts';
-import { isEviction, type Membership } from '../clusters/membership.ts';
+import { type Membership, notJoined } from '../clusters/membership.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { SchemaService } from '../schemas/schemas.ts';
 
@@ -29,19 +28,17 @@ const NOT_FOUND = { pid: undefined, status: 'UNAVAILABLE', why: undefined } as c
 export class HomeKind {
   /** As in the configuration: the full or short name. */
   readonly name: string;
-  readonly #membership: () => Membership;
+  readonly membership: Membership;
+  readonly #catalog: KindCatalog;
   readonly #schemas: Pick<LiveSchemas, 'current'>;
   /** The full name, for one version of the member list. */
   #resolved: { readonly kinds: KindDirectory; readonly fullName: string } | undefined;
 
-  constructor(membership: () => Membership, name: string, schemas: Pick<LiveSchemas, 'current'>) {
-    this.#membership = membership;
+  constructor(name: string, membership: Membership, catalog: KindCatalog, schemas: Pick<LiveSchemas, 'current'>) {
     this.name = name;
+    this.membership = membership;
+    this.#catalog = catalog;
     this.#schemas = schemas;
-  }
-
-  get membership(): Membership {
-    return this.#membership();
   }
 
   /** The service that describes the kind. Undefined if there is no such service, or more than one. */
@@ -54,9 +51,15 @@ export class HomeKind {
     const { kinds, cluster } = this.membership;
     if (!cluster.joined) return undefined;
     if (this.#resolved?.kinds === kinds) return this.#resolved.fullName;
-    const fullName = this.#findIn(kinds);
+    const fullName = this.#catalog.offeredKind(this.name, this.membership);
     if (fullName !== undefined) this.#resolved = { kinds, fullName };
     return fullName;
+  }
+
+  /** For `CallPath`. All calls go to this kind, also while no member hosts it. */
+  resolve({ method }: CallNames): Resolved {
+    const kind = this.fullName ?? this.name;
+    return { isKnown: true, kind, membership: this.membership.name, method: this.service?.methods.find(({ name }) => name === method) };
   }
 
   /** See `Cluster.known`. */
@@ -65,30 +68,13 @@ export class HomeKind {
     return fullName === undefined ? undefined : this.membership.cluster.known(identity, fullName);
   }
 
-  /**
-   * Calls the virtual actor. If this process is evicted from the home cluster meanwhile, sends the call again when it has joined again.
-   * @throws NO_SUCH_KIND and the other errors of `Cluster.request`
-   */
-  async request(
+  /** Calls the virtual actor. @throws NO_SUCH_KIND and the errors of `Membership.request` */
+  request(
     identity: string,
     message: EncodedMessage,
     options: { timeoutMs: number; headers: Headers; method: string | undefined },
   ): Promise<unknown> {
-    const deadline = performance.now() + options.timeoutMs;
-    try {
-      return await this.#send(identity, message, options);
-    } catch (error) {
-      if (!isEviction(error)) throw error;
-      await this.locate(identity, deadline - performance.now());
-      const timeoutMs = Math.max(1, deadline - performance.now());
-      return this.#send(identity, message, { ...options, timeoutMs });
-    }
-  }
-
-  #send(identity: string, message: EncodedMessage, options: ClusterRequestOptions): Promise<unknown> {
-    const { cluster, kinds } = this.membership;
-    const kind = this.#requireFullName();
-    return cluster.request(identity, kind, message, kinds.isProgram(kind) ? { timeoutHeader: TIMEOUT_HEADER, ...options } : options);
+    return this.membership.request(identity, this.#requireFullName(), message, options);
   }
 
   /** Sends a message without waiting for a reply. The actor must be active: see `locate`. @throws NO_SUCH_KIND, UNREACHABLE */
@@ -137,23 +123,12 @@ export class HomeKind {
     });
   }
 
-  #findIn(kinds: KindDirectory): string | undefined {
-    const found = this.#hostedKinds();
-    if (found.length > 0) return found.length === 1 ? found[0]?.kind : undefined;
-    // Go and Kotlin programs use the name without its package.
-    const generated = this.membership.dialect.grain.kindNameOf(this.service?.name ?? this.name);
-    return kinds.hosts(generated) ? generated : undefined;
-  }
-
-  #hostedKinds() {
-    return kindsNamed(this.name, [this.membership], this.#schemas);
-  }
-
   #requireFullName(): string {
     const { fullName, membership, name } = this;
     if (fullName !== undefined) return fullName;
-    if (!membership.cluster.joined) throw new ProtogateError('UNREACHABLE', `${membership.name}: ${membership.status.detail}`);
-    onlyKind(name, this.#hostedKinds());
+    if (!membership.cluster.joined) throw notJoined(membership);
+    // This throws if the name is ambiguous.
+    this.#catalog.find(name, membership.name);
     const isForwarded = membership.kinds.isForwarded(name);
     throw new ProtogateError(
       'NO_SUCH_KIND',

@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import type { DescService } from '@bufbuild/protobuf';
 import { anotherCopy, OWN_COPY } from '../../common/copies.ts';
 import { toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -86,6 +87,14 @@ export function hostedKinds({ kindsIn, store }: Hosted, memberships: GatewayConf
     }
     return kinds;
   });
+}
+
+/** Returns the services of the kinds of all memberships, and warns about a module without kinds. @throws see `hostedKinds` */
+export function hostedServices({ host, memberships }: GatewayConfig, hosted: Hosted, logger: Logger): readonly DescService[] {
+  const kinds = hostedKinds(hosted, memberships);
+  if (host !== undefined && kinds.length === 0)
+    logger.warn({ host }, 'the gateway hosts no actors, because the module in `host` exports no kinds: add them to `kinds`');
+  return kinds.flatMap(({ service }) => service ?? []);
 }
 
 async function loadModule(file: string): Promise<Hosted> {

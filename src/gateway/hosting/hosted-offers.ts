@@ -1,12 +1,12 @@
 import type { Logger } from '../../common/logger.ts';
-import { type ClusterKind, kindName } from '../../member/cluster/index.ts';
+import { kindName } from '../../member/cluster/index.ts';
 import { findFederationSchemaProblems, type HostedEntry, problemsOfEntry } from '../checks/federation.ts';
 import { whyOnlyClient } from '../checks/memberships.ts';
+import { canMean } from '../clusters/kind-catalog.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
-import { shortNameOf } from '../schemas/schema-source.ts';
 import type { Hosted } from './host-module.ts';
 
 /**
@@ -25,7 +25,8 @@ export function offerHostedKinds(
   const entries: HostedEntry[] = [];
   for (const kind of hosted.kindsIn(home)) {
     const name = kindName(kind, home.dialect);
-    const isWritten = federation.some((entry) => entry.from === home.name && means(entry.kind, kind));
+    const names = typeof kind.names === 'string' ? [kind.names] : Object.values(kind.names);
+    const isWritten = federation.some((entry) => entry.from === home.name && names.some((own) => canMean(entry.kind, own, schemas)));
     // Kinds of the framework are for the members of their own cluster.
     if (isWritten || isSystemKind(name)) continue;
     for (const target of memberships) {
@@ -43,9 +44,4 @@ export function offerHostedKinds(
     }
   }
   return entries;
-}
-
-/** Whether a `federation` entry with this name offers the kind. */
-function means(name: string, { names }: ClusterKind): boolean {
-  return (typeof names === 'string' ? [names] : Object.values(names)).some((own) => own === name || shortNameOf(own) === name);
 }

@@ -1,10 +1,11 @@
+import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { apiErrorOf, ProtogateError } from '../../common/errors.ts';
-import { readCallHeaders } from '../api/call-headers.ts';
-import type { GrainCall } from '../api/cluster-client.ts';
+import { ProtogateError, toError } from '../../common/errors.ts';
+import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
+import type { ContentType, GrainCall } from '../api/cluster-client.ts';
 import { calledIdentity, grainCall } from '../api/grain-call.ts';
-import { LARGE_BODY_BYTES } from '../api/turns.ts';
-import { ObservedCall } from '../telemetry/observed-call.ts';
+import { CallPath, failure, type IncomingCall, OK } from '../calls/call-path.ts';
+import { CallMetrics } from '../telemetry/call-metrics.ts';
 import type { Exchange } from './connections.ts';
 import { bearerToken, headBytes, headersOf } from './grain-request.ts';
 import type { HttpApiOptions } from './http-api.ts';
@@ -17,94 +18,121 @@ const EMPTY_JSON = Buffer.from('{}');
 
 /** Handles the requests for virtual actors. */
 export class ActorRequests {
-  readonly #options: Pick<HttpApiOptions, 'clusters' | 'access' | 'metrics' | 'turns'>;
+  readonly #options: Pick<HttpApiOptions, 'clusters' | 'access' | 'turns'>;
   readonly #limits: RequestLimits;
+  readonly #calls: CallPath;
+  readonly #activations: CallPath;
+  readonly #lookups: CallPath;
 
   constructor(options: HttpApiOptions, limits: RequestLimits) {
     this.#options = options;
     this.#limits = limits;
+    const shared = { metrics: options.metrics, kinds: options.clusters, capacity: limits.capacity };
+    this.#calls = new CallPath({ ...shared, origin: { door: 'http' } });
+    this.#activations = new CallPath({ ...shared, origin: { door: 'http', isLookup: true } });
+    // The metrics of the gateway do not count these requests, because the dashboard sends one every two seconds.
+    this.#lookups = new CallPath({ ...shared, origin: { door: 'http', isLookup: true }, metrics: new CallMetrics() });
   }
 
   /** Calls a method. */
   readonly call: Resource = {
     allow: 'POST, OPTIONS',
-    handler: (exchange, kind, identity, method) => {
-      const { headers, url } = exchange.request;
-      const begun = { kind, method, membership: membershipIn(exchange), headers };
-      const observed = ObservedCall.ofRequest(this.#options.metrics, 'http', begun, url);
-      return observe(observed, exchange, () => this.#call(exchange, { kind, identity, method }, observed));
-    },
+    handler: (exchange, kind, identity, method) => run(this.#calls, exchange, this.#call(exchange, { kind, identity, method })),
   };
 
-  /** Shows where an actor is active. */
+  /** Shows where an actor is active. Only POST can activate it. */
   readonly location: Resource = {
     allow: 'GET, HEAD, POST, OPTIONS',
-    handler: (exchange, kind, identity) => {
-      // Only POST calls the actor. The dashboard sends a GET every two seconds.
-      if (exchange.request.method !== 'POST') return this.#locate(exchange, kind, identity);
-      const observed = new ObservedCall(this.#options.metrics, 'http', { kind, membership: membershipIn(exchange) });
-      return observe(observed, exchange, () => this.#locate(exchange, kind, identity));
-    },
+    handler: (exchange, kind, identity) =>
+      run(exchange.request.method === 'POST' ? this.#activations : this.#lookups, exchange, this.#locate(exchange, kind, identity)),
   };
 
-  async #locate(exchange: Exchange, kind: string, written: string): Promise<void> {
+  #locate(exchange: Exchange, kind: string, written: string): Steps {
     const { request, response, signal } = exchange;
     const { clusters, access } = this.#options;
+    const isPost = request.method === 'POST';
     // The response is always JSON.
-    const headers = readCallHeaders(headersOf(request), 'application/json');
-    const { membership } = headers;
-    const identity = calledIdentity(written, headers);
-    access.admitHttp(bearerToken(request.headers), { kind, membership });
-    if (request.method === 'POST' && (await this.#limits.readBody(exchange)).length > 0)
-      throw new ProtogateError('BAD_REQUEST', 'the request has a body but no method: add the method to the path, after the identity');
-    const peek = queryOf(request.url ?? '').has('peek');
-    const options = { ...(membership !== undefined && { membership }), activate: request.method === 'POST' && !peek, peek, signal };
-    const find = () => clusters.where(kind, identity, options);
-    const fullName = clusters.kindNamed(kind, membership);
-    sendJson(response, 200, await this.#limits.work(exchange, fullName, { identity, membership }, headBytes(request), find));
+    const headers = tryHeaders(request, 'application/json');
+    const membership = headers instanceof Error ? undefined : headers.membership;
+    let identity: string;
+    return {
+      read: () => ({ kind, membership, headers: undefined }),
+      admit: async (resolved) => {
+        if (headers instanceof Error) throw headers;
+        identity = calledIdentity(written, headers);
+        access.admitHttp(bearerToken(request.headers), { kind, resolved });
+        if (isPost && (await this.#limits.readBody(exchange)).length > 0)
+          throw new ProtogateError('BAD_REQUEST', 'the request has a body but no method: add the method to the path, after the identity');
+      },
+      load: () => ({ target: { identity, membership }, bytes: headBytes(request) }),
+      send: async (resolved) => {
+        const peek = queryOf(request.url ?? '').has('peek');
+        const options = { ...(membership !== undefined && { membership }), activate: isPost && !peek, peek, signal };
+        sendJson(response, 200, await this.#limits.work(exchange, () => clusters.where(kind, identity, options, resolved)));
+        return OK;
+      },
+    };
   }
 
-  async #call(exchange: Exchange, target: Pick<GrainCall, 'kind' | 'identity' | 'method'>, observed: ObservedCall): Promise<void> {
+  #call(exchange: Exchange, target: Pick<GrainCall, 'kind' | 'identity' | 'method'>): Steps {
     const { request, response, signal } = exchange;
     const { clusters, access, turns } = this.#options;
-    const withoutBody = grainCall(target, readCallHeaders(headersOf(request)), EMPTY_JSON);
-    observed.show(withoutBody);
-    if (request.url?.includes('?'))
-      throw new ProtogateError('BAD_REQUEST', 'the URL of a call has no query: send fields in the body, and write ? in an identity as %3F');
-    // Check access before reading the body.
-    access.admitHttp(bearerToken(request.headers), withoutBody);
-    const body = await this.#limits.readBody(exchange);
-    const isEmpty = body.length === 0 && withoutBody.contentType === 'application/json';
-    const call = { signal, ...withoutBody, body: isEmpty ? EMPTY_JSON : body };
-    observed.show(call);
-    const kind = clusters.kindNamed(call.kind, call.membership);
-    // RFC 7240 §4.1
-    const isTell = /\brespond-async\b/i.test(String(request.headers['prefer']));
-    const work = this.#limits.work(exchange, kind, call, headBytes(request) + call.body.length, async () => {
-      if (call.body.length > LARGE_BODY_BYTES) await turns.next(`http ${kind}`);
-      return isTell ? clusters.tell(call) : clusters.call(call);
-    });
-    // The caller still gets the errors that are known before the message leaves this process.
-    if (isTell) await Promise.race([work, nextTurn()]).then(() => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' }));
-    const reply = await work;
-    if (reply === undefined) return;
-    const traceparent = call.headers['traceparent'];
-    send(response, 200, reply.contentType, reply.body, traceparent === undefined ? {} : { traceparent });
+    const { kind, method } = target;
+    const headers = tryHeaders(request);
+    let call: GrainCall;
+    return {
+      read: () => ({ kind, method, membership: headers instanceof Error ? undefined : headers.membership, headers: request.headers }),
+      admit: async (resolved, observed) => {
+        if (headers instanceof Error) throw headers;
+        const withoutBody = grainCall(target, headers, EMPTY_JSON);
+        observed.show(withoutBody);
+        if (request.url?.includes('?'))
+          throw new ProtogateError(
+            'BAD_REQUEST',
+            'the URL of a call has no query: send fields in the body, and write ? in an identity as %3F',
+          );
+        // Check access before reading the body. The call takes its capacity afterwards, so that slow clients do not block the others.
+        access.admitHttp(bearerToken(request.headers), { kind, method, resolved });
+        const body = await this.#limits.readBody(exchange);
+        const isEmpty = body.length === 0 && withoutBody.contentType === 'application/json';
+        call = { signal, ...withoutBody, body: isEmpty ? EMPTY_JSON : body };
+        observed.show(call);
+      },
+      load: () => ({ target: call, bytes: headBytes(request) + call.body.length }),
+      send: async (resolved) => {
+        // RFC 7240 §4.1
+        const isTell = /\brespond-async\b/i.test(String(request.headers['prefer']));
+        const sendCall = () => (isTell ? clusters.tell(call, resolved) : clusters.call(call, resolved));
+        const work = this.#limits.work(exchange, async () => turns.run(`http ${resolved.kind}`, call.body.length, sendCall));
+        // The caller still gets the errors that are known before the message leaves this process.
+        if (isTell)
+          await Promise.race([work, nextTurn()]).then(() => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' }));
+        const reply = await work;
+        const traceparent = call.headers['traceparent'];
+        if (reply !== undefined) send(response, 200, reply.contentType, reply.body, traceparent === undefined ? {} : { traceparent });
+        return OK;
+      },
+    };
   }
 }
 
-/** Does the work of a call, and then ends the call. */
-async function observe(call: ObservedCall, { signal }: Exchange, work: () => Promise<void>): Promise<void> {
+type Steps = Omit<IncomingCall, 'source' | 'fail'>;
+
+/** Rejects with the error of the call. `HttpApi` sends it, like the errors of all other requests. */
+async function run(path: CallPath, { request, signal }: Exchange, steps: Steps): Promise<void> {
+  let error: unknown;
+  const fail = (thrown: unknown) => {
+    error = thrown;
+    return signal.aborted ? { ...failure(thrown), code: 'CANCELLED' as const } : failure(thrown);
+  };
+  if ((await path.run({ source: request.url, fail, ...steps })) !== OK) throw error;
+}
+
+/** Returns the error of invalid headers instead of throwing it, so that the metrics count it for the kind in the path. */
+function tryHeaders(request: IncomingMessage, contentType?: ContentType): CallHeaders | Error {
   try {
-    await call.run(work);
-    call.end('OK');
+    return readCallHeaders(headersOf(request), contentType);
   } catch (error) {
-    const { code, message } = apiErrorOf(error);
-    call.end(signal.aborted ? 'CANCELLED' : code, message);
-    throw error;
+    return toError(error);
   }
-}
-
-function membershipIn({ request }: Exchange): string | undefined {
-  return request.headers['grain-membership'] as string | undefined;
 }

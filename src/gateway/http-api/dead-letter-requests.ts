@@ -71,7 +71,7 @@ export function deadLetterResource(
       const correction = body.length === 0 ? undefined : { body, contentType: headers['content-type'] as string };
       const action = actions[(method === 'HEAD' ? 'GET' : method) as 'GET'];
       const act = async () => action?.(letters, { url, stream, sequence, correction, signal });
-      sendJson(response, 200, await limits.work(exchange, undefined, { identity: '' }, body.length, act));
+      sendJson(response, 200, await limits.workWithCapacity(exchange, body.length, act));
     },
   };
 }

@@ -5,11 +5,12 @@ import type { Registry } from 'prom-client';
 import { apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { ClusterClient, KindDescription } from '../api/cluster-client.ts';
+import type { KindDescription } from '../api/cluster-client.ts';
+import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { ReadinessReport } from '../api/readiness.ts';
 import type { Turns } from '../api/turns.ts';
-import type { ApiMetrics } from '../telemetry/metrics.ts';
+import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import { Connections, type Exchange } from './connections.ts';
 import { allowOrigin, refuseOtherPages } from './cors.ts';
 import { Dashboard } from './dashboard.ts';
@@ -34,7 +35,7 @@ export interface HttpApiOptions extends ServerOptions {
   readonly hosts?: readonly string[] | undefined;
   /** Origins of web pages that can call the API: `https://shop.example`, or `*`. @default none */
   readonly origins?: readonly string[] | undefined;
-  readonly clusters: ClusterClient;
+  readonly clusters: Clusters;
   /** The content of `/v1/kinds/{kind}`. @throws NO_SUCH_KIND @default the path does not exist */
   readonly describeKind?: (kind: string) => readonly KindDescription[];
   readonly status: () => ReadinessReport;
@@ -42,7 +43,7 @@ export interface HttpApiOptions extends ServerOptions {
   readonly doctor?: () => Promise<object>;
   /** The content of `/metrics`. */
   readonly registry: Pick<Registry, 'contentType' | 'metrics'>;
-  readonly metrics: ApiMetrics;
+  readonly metrics: CallMetrics;
   readonly maxPayloadBytes: number;
   /** Maximum calls and lookups in flight. Further requests fail with SHED. */
   readonly maxInFlight: number;
@@ -62,9 +63,7 @@ export interface HttpApiOptions extends ServerOptions {
  * What a request accesses: a method of a kind, the location of an actor (then `method` is missing), or the whole gateway: its configuration, and
  * calls and errors of all kinds.
  */
-export type HttpTarget =
-  | { readonly kind: string; readonly method?: string; readonly membership?: string | undefined }
-  | 'the whole gateway';
+export type HttpTarget = { readonly kind: string; readonly method?: string; readonly resolved: Resolved } | 'the whole gateway';
 
 /** Decides which callers have access. */
 export interface HttpAccess {

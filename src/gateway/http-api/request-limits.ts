@@ -1,18 +1,18 @@
-import { CallCapacity, type CallTarget } from '../api/call-capacity.ts';
+import { CallCapacity } from '../api/call-capacity.ts';
 import { readBody } from './body.ts';
 import type { Connections, Exchange } from './connections.ts';
 import type { HttpApiOptions } from './http-api.ts';
 
 /** Limits the bodies in memory and the work in flight, for all requests together. */
 export class RequestLimits {
+  readonly capacity: CallCapacity;
   readonly #maxPayloadBytes: number;
-  readonly #capacity: CallCapacity;
   readonly #connections: Connections;
 
   constructor(options: Pick<HttpApiOptions, 'maxPayloadBytes' | 'maxInFlight' | 'maxInFlightBytes'>, connections: Connections) {
     const { maxPayloadBytes, maxInFlight, maxInFlightBytes } = options;
     this.#maxPayloadBytes = maxPayloadBytes;
-    this.#capacity = new CallCapacity({ maxCalls: maxInFlight, maxBytes: maxInFlightBytes });
+    this.capacity = new CallCapacity({ maxCalls: maxInFlight, maxBytes: maxInFlightBytes });
     this.#connections = connections;
   }
 
@@ -29,24 +29,19 @@ export class RequestLimits {
     }
   }
 
-  /**
-   * Does the work for a request. Call it when the request is complete, so that slow clients do not block the others.
-   * @param kindName @param target @param bytes see `CallCapacity.acquire`
-   * @throws SHED
-   */
-  async work<T>(
-    { connection, signal }: Exchange,
-    kindName: string | undefined,
-    target: CallTarget,
-    bytes: number,
-    work: () => Promise<T>,
-  ): Promise<T> {
-    const permit = this.#capacity.acquire(kindName, target, bytes);
+  /** Does the work for a complete request that has its capacity. Its connection is not closed as idle meanwhile. @throws the signal's reason */
+  work<T>({ connection, signal }: Exchange, work: () => Promise<T>): Promise<T> {
+    signal.throwIfAborted();
+    return this.#connections.work(connection, work);
+  }
+
+  /** Like `work`, for a request that calls no actor. @throws SHED */
+  async workWithCapacity<T>(exchange: Exchange, bytes: number, work: () => Promise<T>): Promise<T> {
+    const permit = this.capacity.acquire(undefined, { identity: '' }, bytes);
     try {
-      signal.throwIfAborted();
-      return await this.#connections.work(connection, work);
+      return await this.work(exchange, work);
     } finally {
-      this.#capacity.release(permit);
+      this.capacity.release(permit);
     }
   }
 }

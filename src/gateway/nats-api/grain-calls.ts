@@ -1,8 +1,9 @@
-import type { ClusterClient } from '../api/cluster-client.ts';
+import type { Clusters } from '../api/clusters.ts';
 import { grainCall } from '../api/grain-call.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { Message } from '../nats/client/message.ts';
 import { parseSubject } from '../nats/subject.ts';
+import { shortNameOf } from '../schemas/schema-source.ts';
 import type { CallOf } from './request-bridge.ts';
 
 /** Converts messages on `<prefix>.<kind>.<identity>.<method>` to calls (docs/nats.md). */
@@ -18,7 +19,7 @@ export function actorReader(prefix: string): (message: Message) => string {
   return ({ subject, headers }) => {
     try {
       const { kind, identity } = parseSubject(subject, prefix.length);
-      return `${kind.slice(kind.lastIndexOf('.') + 1)}/${(headers && readMessageHeaders(headers).identity) ?? identity}`;
+      return `${shortNameOf(kind)}/${(headers && readMessageHeaders(headers).identity) ?? identity}`;
     } catch {
       return '';
     }
@@ -26,10 +27,10 @@ export function actorReader(prefix: string): (message: Message) => string {
 }
 
 /** Returns the full name of the kind of a message. Empty for an unknown kind, so that callers cannot create new names. */
-export function kindReader(prefix: string, clusters: Pick<ClusterClient, 'kindNamed'>): (message: Message) => string {
+export function kindReader(prefix: string, clusters: Pick<Clusters, 'resolve'>): (message: Message) => string {
   return ({ subject }) => {
     try {
-      return clusters.kindNamed(parseSubject(subject, prefix.length).kind) ?? '';
+      return clusters.resolve(parseSubject(subject, prefix.length)).kind ?? '';
     } catch {
       return '';
     }

@@ -5,7 +5,8 @@ import { VERSION } from '../../common/version.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import { Admission } from '../api/admission.ts';
 import { CallCapacity } from '../api/call-capacity.ts';
-import type { AnyCall, ClusterClient } from '../api/cluster-client.ts';
+import type { AnyCall } from '../api/cluster-client.ts';
+import type { Clusters } from '../api/clusters.ts';
 import { type PartStatus, RECOVERY_MS } from '../api/readiness.ts';
 import type { Turns } from '../api/turns.ts';
 import { filterOf } from '../checks/streams.ts';
@@ -18,9 +19,10 @@ import { BucketFiles, formatSubject, NatsConnection, ReplySubjects } from '../na
 import { compileRoute } from '../routes/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { Streams } from '../streams/streams.ts';
-import type { ApiMetrics } from '../telemetry/metrics.ts';
+import { CallCounts } from '../telemetry/call-counts.ts';
+import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
-import { endpointName, KindEndpoints } from './endpoint-counters.ts';
+import { kindEndpoints, routeEndpoint } from './endpoints.ts';
 import { actorReader, grainCalls, kindReader } from './grain-calls.ts';
 import { GroupLeases } from './group-leases.ts';
 import { commonOptions, natsOptions } from './nats-options.ts';
@@ -41,10 +43,10 @@ export interface NatsApiOptions {
   readonly memberships: readonly Membership[];
   readonly transcoder: Transcoder;
   readonly schemas: LiveSchemas;
-  readonly clusters: ClusterClient;
+  readonly clusters: Clusters;
   readonly access: Access;
   readonly turns: Turns;
-  readonly metrics: ApiMetrics;
+  readonly metrics: CallMetrics;
   readonly logger: Logger;
 }
 
@@ -91,17 +93,14 @@ export class NatsApi {
     replies.refuse([...routes.map(({ subject = '' }) => subject), ...streams.map(filterOf), ...publishedSubjects(config)]);
     replies.refuse(options.programs.map((program) => new ProgramSubject(program).pattern.text));
     const shared = { connection, clusters, capacity, replies, queue, turns, maxPayloadBytes: limits.maxPayload, metrics, logger };
-    const kinds = new KindEndpoints(clusters);
     const grains = new RequestBridge({
       ...shared,
       subject: `${prefix}.>`,
       callOf: grainCalls(prefix),
       keyOf: actorReader(prefix),
       groupOf: kindReader(prefix, clusters),
-      endpoint: 'grains',
-      countersOf: (kind) => kinds.countersOf(kind),
       // The rules are applied to the canonical subject. Otherwise a caller could bypass a rule with unnecessary escapes.
-      admit: access.restricts ? (call) => access.admitNats(canonicalSubject(prefix, call), call) : undefined,
+      admit: access.restricts ? (_, call, resolved) => access.admitNats(canonicalSubject(prefix, call), call, resolved) : undefined,
     });
     this.#leases = new GroupLeases({ connection, id: randomUUID(), queue, logger });
     this.#routes = routes.map((route) => ({
@@ -139,7 +138,12 @@ export class NatsApi {
       description: 'virtual actors of Proto.Actor clusters',
       metadata: group.metadata,
       onPing: (message) => group.onPing(message),
-      endpoints: () => [...kinds.stats(prefix, queue), ...this.#bridges.map((bridge) => bridge.stats())],
+      endpoints: () => [
+        ...kindEndpoints(clusters.kinds(), grains.calls, prefix, queue),
+        ...this.#routes.flatMap(({ config: { subject = '' }, part }) =>
+          part instanceof RequestBridge ? routeEndpoint(subject, queue, countsOf(part)) : [],
+        ),
+      ],
     };
   }
 
@@ -153,7 +157,10 @@ export class NatsApi {
 
   /** For the dashboard. */
   get routes(): readonly RouteState[] {
-    return this.#routes.map(({ config, part }) => ({ ...endsOf(config), ...part.results }));
+    return this.#routes.map(({ config, part }) => {
+      const { codes, durations, lastError } = countsOf(part).totals;
+      return { ...endsOf(config), codes, durations, ...(lastError && { lastError }) };
+    });
   }
 
   /**
@@ -209,7 +216,7 @@ export class NatsApi {
       const parts = [connection, this.#schemas.status(), subscribing, this.streams.problem(), ...topics];
       return parts.find((part) => part?.ready === false) ?? connection;
     }
-    const inFlight = this.#bridges.reduce((sum, bridge) => sum + bridge.counts().inFlight, 0);
+    const inFlight = this.#bridges.reduce((sum, bridge) => sum + bridge.calls.inFlight.count, 0);
     return { ready: false, detail: `draining, ${inFlight} calls in flight` };
   }
 
@@ -244,7 +251,7 @@ function bridgeOf(
   config: RouteConfig,
   access: Access,
   { ignoreCase }: Transcoder,
-): Pick<RequestBridgeOptions, 'subject' | 'callOf' | 'errorReplies' | 'contentType' | 'admission' | 'endpoint' | 'admit'> {
+): Pick<RequestBridgeOptions, 'subject' | 'callOf' | 'errorReplies' | 'contentType' | 'admission' | 'admit'> {
   const { pattern, contentType, callOf } = compileRoute(config, config.subject, ignoreCase);
   const { inFlight = Number.POSITIVE_INFINITY, rate, errorReplies } = config;
   return {
@@ -253,8 +260,7 @@ function bridgeOf(
     errorReplies,
     contentType,
     admission: new Admission({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate !== undefined && { rate }) }),
-    endpoint: `route_${endpointName(pattern.text.replaceAll('*', 'any').replace(/>$/, 'rest'))}`,
-    admit: access.restricts ? (call, { subject }) => access.admitNats(subject, call) : undefined,
+    admit: access.restricts ? access.admitNats.bind(access) : undefined,
   };
 }
 
@@ -267,6 +273,10 @@ function feedOf(
   const { topic = '', subject = '', contentType = 'application/json' } = route;
   const membership = memberships.find(({ name }) => name === (route.membership ?? name)) as Membership;
   return new TopicFeed({ topic, subject, contentType, membership, leases, connection, transcoder, logger });
+}
+
+function countsOf(part: RequestBridge | TopicFeed): CallCounts {
+  return part instanceof TopicFeed ? part.counts : CallCounts.sum(part.calls.rows);
 }
 
 function endsOf({ from, subject = '', topic = '', actor, kind = '', method }: RouteConfig): Pick<RouteState, 'source' | 'target'> {

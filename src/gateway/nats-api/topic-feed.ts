@@ -6,8 +6,8 @@ import type { Cluster, Subscription } from '../../member/cluster/index.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import type { Membership } from '../clusters/membership.ts';
 import { createHeaders, type NatsConnection } from '../nats/index.ts';
+import { CallCounts } from '../telemetry/call-counts.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
-import { EndpointCounters } from './endpoint-counters.ts';
 import type { GroupLease, GroupLeases } from './group-leases.ts';
 
 export interface TopicFeedOptions {
@@ -41,7 +41,8 @@ export class TopicFeed {
   readonly #closed = new AbortController();
   readonly #removeListeners: () => void;
   readonly #lease: GroupLease;
-  readonly #counters = new EndpointCounters();
+  /** The published messages. They are not calls of actors, so no `CallPath` counts them. */
+  readonly counts = new CallCounts();
   #active: ActiveSubscription | undefined;
   #updating: Promise<void> | undefined;
   #outdated = false;
@@ -72,11 +73,6 @@ export class TopicFeed {
   get problem(): string | undefined {
     if (performance.now() - this.#refusedMs > REPORTED_MS) return undefined;
     return `NATS does not permit this gateway to publish to ${this.#fields.subject}: add the permission`;
-  }
-
-  /** See `EndpointCounters.results`. */
-  get results(): EndpointCounters['results'] {
-    return this.#counters.results;
   }
 
   /** Unsubscribes. Never rejects. @param signal ends the wait for the topic */
@@ -163,7 +159,7 @@ export class TopicFeed {
     const { typeName, data, serializerId } = message;
     const startedMs = performance.now();
     const count = (code: 'OK' | ApiErrorCode, text?: string) =>
-      this.#counters.add(performance.now() - startedMs, code, text && `${code}: ${text}`);
+      this.counts.add({ code, ...(text && { problem: text }) }, performance.now() - startedMs);
     try {
       const body = transcoder.fromProtobuf(typeName, contentType, data, serializerId);
       const headers = createHeaders();

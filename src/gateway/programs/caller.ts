@@ -1,75 +1,61 @@
-import type { ByName } from '../../common/by-name.ts';
 import { isApiErrorCode, ProtogateError, toError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { DeadLetterResponse, type EncodedMessage, type Headers, type PID } from '../../member/actor/index.ts';
+import { DeadLetterResponse, type EncodedMessage, type PID } from '../../member/actor/index.ts';
 import { type ClusterInit, GrainError } from '../../member/cluster/index.ts';
+import { OK } from '../calls/call-path.ts';
 import { errorForMembers } from '../clusters/reply-errors.ts';
-import type { OutcomeCode } from '../telemetry/call-counts.ts';
-import type { Series } from '../telemetry/series-histogram.ts';
-import type { CallSpan, Tracing } from '../telemetry/tracing.ts';
+import type { Outcome } from '../telemetry/call-counts.ts';
+import type { ObservedCall } from '../telemetry/observed-call.ts';
 
-/** Records the calls of one program. */
-export interface Observers {
-  /** Durations of calls in seconds, by code. */
-  readonly durations: ByName<Series>;
-  readonly tracing: Tracing | undefined;
-  readonly logger: Logger;
-}
-
-/** The sender of one call of a program. It gets only the first result, which is also measured, traced and logged. */
+/** The sender of one call of a program. It gets only the first result. Each method returns the outcome of that result. */
 export class Caller {
-  readonly #observers: Observers;
+  /** Ends with the first result. The request to the program can take longer. */
+  observed: ObservedCall | undefined;
   readonly #actor: ClusterInit;
   /** Undefined for fire-and-forget. */
   readonly #sender: PID | undefined;
-  readonly #span: CallSpan | undefined;
-  readonly #startedMs = performance.now();
-  #hasResult = false;
+  readonly #logger: Logger;
+  #outcome: Outcome | undefined;
 
-  constructor(observers: Observers, actor: ClusterInit, sender: PID | undefined) {
-    this.#observers = observers;
+  constructor(actor: ClusterInit, sender: PID | undefined, logger: Logger) {
     this.#actor = actor;
     this.#sender = sender;
-    this.#span = observers.tracing?.startRequest(actor.kind);
+    this.#logger = logger;
   }
 
   get expectsReply(): boolean {
     return this.#sender !== undefined;
   }
 
-  /** Adds the trace context of this call. */
-  traced(headers: Headers | undefined): Headers | undefined {
-    return this.#span?.inject(headers) ?? headers;
+  reply(output: EncodedMessage): Outcome {
+    return this.#end(output, OK);
   }
 
-  reply(output: EncodedMessage): void {
-    this.#end(output, 'OK');
-  }
-
-  fail(thrown: unknown): void {
-    if (this.#hasResult) return;
+  fail(thrown: unknown): Outcome {
+    if (this.#outcome !== undefined) return this.#outcome;
     const { kind, identity, cluster } = this.#actor;
     const error = errorForMembers(thrown);
     const code = isApiErrorCode(error.reason) ? error.reason : 'GRAIN_FAILED';
-    this.#end(cluster.dialect.grain.errorReply(error), code, error.message);
     // Errors of the program itself concern only its caller.
-    if (this.expectsReply && thrown instanceof GrainError) return;
-    const fields = { code, kind, identity: excerpt(identity), ...(!(thrown instanceof ProtogateError) && { err: toError(thrown) }) };
-    limited(this.#observers.logger, 'program call', `${kind} ${code}`)?.warn(fields, `a call of a program failed: ${error.message}`);
+    if (!this.expectsReply || !(thrown instanceof GrainError)) {
+      const fields = { code, kind, identity: excerpt(identity), ...(!(thrown instanceof ProtogateError) && { err: toError(thrown) }) };
+      limited(this.#logger, 'program call', `${kind} ${code}`)?.warn(fields, `a call of a program failed: ${error.message}`);
+    }
+    return this.#end(cluster.dialect.grain.errorReply(error), { code, problem: error.message });
   }
 
   /** Tells the caller that this activation has ended. Its cluster client then sends the call to the next activation. */
-  redirect(): void {
-    this.#end(new DeadLetterResponse(this.#actor.self), 'CANCELLED');
+  redirect(): Outcome {
+    return this.#end(new DeadLetterResponse(this.#actor.self), { code: 'CANCELLED' });
   }
 
-  #end(reply: unknown, code: OutcomeCode, problem?: string): void {
-    if (this.#hasResult) return;
-    this.#hasResult = true;
+  #end(reply: unknown, outcome: Outcome): Outcome {
+    if (this.#outcome !== undefined) return this.#outcome;
+    this.#outcome = outcome;
     if (this.#sender !== undefined) this.#actor.cluster.system.root.send(this.#sender, reply);
-    this.#span?.end(code, problem);
-    this.#observers.durations(code).observe((performance.now() - this.#startedMs) / 1000);
+    this.observed?.end(outcome);
+    return outcome;
   }
 }

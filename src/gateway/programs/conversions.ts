@@ -23,9 +23,10 @@ export class Conversions {
   async run<T>(bytes: number, convert: () => T): Promise<T> {
     if (bytes > LARGE_BODY_BYTES || this.#waiting > 0 || this.#busyUntilMs > performance.now() + BURST_MS) {
       this.#waiting++;
-      await this.#turns.next(this.#group);
-      this.#waiting--;
-      return convert();
+      return this.#turns.run(this.#group, Number.POSITIVE_INFINITY, () => {
+        this.#waiting--;
+        return convert();
+      });
     }
     const startedMs = performance.now();
     try {

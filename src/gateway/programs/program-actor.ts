@@ -2,17 +2,21 @@ import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import { InFlight } from '../../common/in-flight.ts';
 import { limited } from '../../common/limited.ts';
+import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
 import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
 import { MultipleActivations } from '../../member/dialects/index.ts';
-import type { Permit } from '../api/call-capacity.ts';
-import { Caller, type Observers } from './caller.ts';
+import type { CallPath } from '../calls/call-path.ts';
+import type { Outcome } from '../telemetry/call-counts.ts';
+import { Caller } from './caller.ts';
 import { onlyCalls, type Program, type ProgramCall, timedOut } from './program.ts';
 import { ProgramState, type StateStore } from './program-state.ts';
 
 /** The parts that all activations of one program share. */
-export interface ProgramKind extends Observers {
+export interface ProgramKind {
   readonly program: Program;
+  readonly path: CallPath;
+  readonly logger: Logger;
   readonly isReentrant: boolean;
   /** Undefined for a program without state. */
   readonly states: StateStore | undefined;
@@ -24,7 +28,8 @@ export interface ProgramKind extends Observers {
 interface PendingCall {
   readonly call: ProgramCall;
   readonly caller: Caller;
-  readonly permit: Permit;
+  /** Releases the capacity of the call. */
+  readonly end: (outcome: Outcome) => void;
   /** Fires at the deadline. */
   readonly timer: NodeJS.Timeout;
 }
@@ -54,65 +59,76 @@ export class ProgramActor implements VirtualActor {
   }
 
   receive({ message, sender, headers }: Context): void | Promise<void> {
-    if (message instanceof EncodedMessage) this.#accept(message, new Caller(this.#kind, this.#init, sender), headers);
-    else if (message instanceof Stopping) return this.#stop();
+    if (message instanceof Stopping) return this.#stop();
     // The actor system replies to a Touch.
-    else if (sender !== undefined && !(message instanceof Touch))
-      new Caller(this.#kind, this.#init, sender).fail(onlyCalls(this.#init.kind));
+    if (message instanceof EncodedMessage || (sender !== undefined && !(message instanceof Touch)))
+      this.#accept(message, new Caller(this.#init, sender, this.#kind.logger), headers);
   }
 
-  #accept(message: EncodedMessage, caller: Caller, headers: Headers | undefined): void {
-    const { program, isReentrant } = this.#kind;
-    try {
-      const call = program.read(message, this.#init.identity, caller.traced(headers));
-      const permit = program.capacity.acquire(this.#init.kind, call, call.bytes);
-      const pending: PendingCall = { call, caller, permit, timer: setTimeout(() => this.#expire(pending), call.timeoutMs) };
-      if (isReentrant || this.#inFlight.count === 0) void this.#run(pending);
+  #accept(message: unknown, caller: Caller, headers: Headers | undefined): void {
+    const { program, path } = this.#kind;
+    const { kind, identity } = this.#init;
+    let call: ProgramCall;
+    void path.run({
+      read: () => ({ kind, headers: undefined }),
+      admit: (_, observed) => {
+        caller.observed = observed;
+        if (!(message instanceof EncodedMessage)) throw onlyCalls(kind);
+        call = program.read(message, identity, observed.traced(headers));
+      },
+      load: () => ({ target: call, bytes: call.bytes }),
+      send: () => this.#enqueue(call, caller),
+      fail: (thrown) => caller.fail(thrown),
+    });
+    // The functions above live as long as the call. The message would keep its whole frame in memory.
+    message = undefined;
+  }
+
+  /** Resolves when the call neither waits nor is in flight. */
+  #enqueue(call: ProgramCall, caller: Caller): Promise<Outcome> {
+    return new Promise((end) => {
+      const pending: PendingCall = { call, caller, end, timer: setTimeout(() => this.#expire(pending), call.timeoutMs) };
+      if (this.#kind.isReentrant || this.#inFlight.count === 0) void this.#run(pending);
       else this.#waiting = (this.#waiting ?? new Set<PendingCall>()).add(pending);
-    } catch (error) {
-      caller.fail(error);
-    }
+    });
   }
 
   #expire(pending: PendingCall): void {
     // A timer can fire a little early. The request must not be sent after this error.
     pending.call.deadlineMs = 0;
-    pending.caller.fail(timedOut(pending.call));
-    if (this.#waiting?.delete(pending)) this.#release(pending);
+    const outcome = pending.caller.fail(timedOut(pending.call));
+    if (this.#waiting?.delete(pending)) release(pending, outcome);
   }
 
   /** Runs a call, and then those that wait. Never rejects. */
   async #run(first: PendingCall): Promise<void> {
     this.#inFlight.begin();
     for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
+      let outcome: Outcome | undefined;
       try {
-        while (!(await this.#attempt(pending)));
+        while (outcome === undefined) outcome = await this.#attempt(pending);
       } catch (error) {
-        pending.caller.fail(error);
+        outcome = pending.caller.fail(error);
       }
-      this.#release(pending);
+      release(pending, outcome);
     }
     this.#inFlight.end();
   }
 
-  /** Returns false if the call must be repeated. */
-  async #attempt({ call, caller }: PendingCall): Promise<boolean> {
+  /** Returns undefined if the call must be repeated. */
+  async #attempt({ call, caller }: PendingCall): Promise<Outcome | undefined> {
     const { program } = this.#kind;
     // If this process was frozen, another gateway may have completed this call, and later ones too.
     const isEvicted = await this.#init.cluster.isEvicted();
-    if (caller.expectsReply && (isEvicted || this.#hasSuccessor)) {
-      caller.redirect();
-      return true;
-    }
+    if (caller.expectsReply && (isEvicted || this.#hasSuccessor)) return caller.redirect();
     if (isEvicted) throw new ProtogateError('UNREACHABLE', `the request to ${call.subject} was not sent: the gateway was evicted`);
     try {
-      caller.reply(await (this.#state === undefined ? program.call(call) : program.callWithState(call, this.#state)));
-      return true;
+      return caller.reply(await (this.#state === undefined ? program.call(call) : program.callWithState(call, this.#state)));
     } catch (error) {
       if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
       this.#reportConflict();
       if (call.attempts > 1) throw error;
-      return false;
+      return undefined;
     }
   }
 
@@ -121,11 +137,6 @@ export class ProgramActor implements VirtualActor {
     if (next === undefined) this.#waiting = undefined;
     else this.#waiting?.delete(next);
     return next;
-  }
-
-  #release({ permit, timer }: PendingCall): void {
-    clearTimeout(timer);
-    this.#kind.program.capacity.release(permit);
   }
 
   #reportConflict(): void {
@@ -157,8 +168,12 @@ export class ProgramActor implements VirtualActor {
     for (const pending of this.#waiting ?? []) {
       if (!pending.caller.expectsReply) continue;
       this.#waiting?.delete(pending);
-      this.#release(pending);
-      pending.caller.redirect();
+      release(pending, pending.caller.redirect());
     }
   }
+}
+
+function release({ timer, end }: PendingCall, outcome: Outcome): void {
+  clearTimeout(timer);
+  end(outcome);
 }

@@ -62,8 +62,6 @@ export interface ProgramCall {
 export class Program {
   /** Time limit of a call whose caller has sent no deadline, in ms. */
   readonly timeoutMs: number;
-  /** Limits the calls that wait or are in flight. Each program has its own, so that one without replies does not block others. */
-  readonly capacity: CallCapacity;
   /** Limits the bodies of the requests in flight. As JSON, and with their states, they are larger than their calls. */
   readonly #requests: CallCapacity;
   readonly #replies = new ByteBudget(MAX_REPLY_BYTES);
@@ -77,7 +75,6 @@ export class Program {
     const { config, cluster, limits } = options;
     this.#options = options;
     this.timeoutMs = config.timeout ?? Math.min(FEDERATION_TIMEOUT_MS, limits.maxTimeout);
-    this.capacity = new CallCapacity({ maxCalls: limits.inFlight, maxBytes: limits.inFlightBytes });
     this.#conversions = new Conversions(options.turns, `program ${config.kind}`);
     this.#requests = new CallCapacity({ maxCalls: Number.POSITIVE_INFINITY, maxBytes: limits.inFlightBytes });
     this.#subject = new ProgramSubject(config);

@@ -1,19 +1,15 @@
-import type { Registry } from 'prom-client';
-import { byName } from '../../common/by-name.ts';
 import { ByteBudget } from '../../common/byte-budget.ts';
 import { toError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { until } from '../../common/waiting.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
-import { dialects } from '../../member/dialects/index.ts';
-import { programMarker } from '../clusters/program-marker.ts';
-import type { GatewayConfig, ProgramConfig } from '../config/index.ts';
+import { CallCapacity } from '../api/call-capacity.ts';
+import { CallPath } from '../calls/call-path.ts';
+import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';
+import { programMarker } from '../clusters/markers.ts';
+import type { Membership } from '../clusters/membership.ts';
+import type { ProgramConfig } from '../config/index.ts';
 import { type NatsConnection, Requester } from '../nats/index.ts';
 import { NatsStore } from '../nats/nats-store.ts';
-import { DURATION_BOUNDS_MS } from '../telemetry/call-counts.ts';
-import { SeriesHistogram } from '../telemetry/series-histogram.ts';
-import type { Tracing } from '../telemetry/tracing.ts';
-import { Program, type ProgramOptions } from './program.ts';
+import { Program } from './program.ts';
 import { ProgramActor, type ProgramKind } from './program-actor.ts';
 
 /** Maximum memory of the states that activations keep between their calls. Other states are loaded for each call. */
@@ -21,40 +17,41 @@ const MAX_CACHED_BYTES = 128 * 1024 ** 2;
 /** C# sends a call again after 5 s without a reply. If this process was stalled, both calls arrive at the same time. */
 const MIN_DEDUPLICATION_MS = 10_000;
 
-export interface ProgramsOptions extends Pick<ProgramOptions, 'schemas' | 'transcoder' | 'turns'> {
-  readonly config: Pick<GatewayConfig, 'programs' | 'memberships' | 'limits'>;
-  readonly registry: Registry;
-  readonly tracing: Tracing | undefined;
-  readonly logger: Logger;
+/** An entry of `programs` whose schema was found. */
+interface HostedProgram {
+  readonly kinds: readonly ClusterKind[];
+  readonly path: CallPath;
 }
 
 /** The kinds whose actors are programs that reply on NATS (docs/programs.md). */
-export class Programs {
-  readonly #options: ProgramsOptions;
-  /** An entry has a kind as soon as the schemas define it. It keeps the kind, because a change of kinds means joining the cluster again. */
-  readonly #kinds = new Map<ProgramConfig, readonly ClusterKind[]>();
-  readonly #programs: Program[] = [];
+export class Programs implements KindSource {
+  readonly needs: readonly Need[] = [];
+  readonly #context: SourceContext;
+  /** An entry keeps its kinds, because a change of kinds means joining the cluster again. */
+  readonly #hosted = new Map<ProgramConfig, HostedProgram>();
+  /** The memberships that are about to leave. */
+  readonly #draining = new Set<Membership>();
   readonly #memory = new ByteBudget(MAX_CACHED_BYTES);
-  readonly #durations: SeriesHistogram;
   /** By the name of the bucket. */
   readonly #stores = new Map<string, NatsStore>();
   readonly #closed = new AbortController();
   /** Undefined until `connect`. */
   #requester: Requester | undefined;
-  #isDraining = false;
 
-  constructor(options: ProgramsOptions) {
-    this.#options = options;
-    this.#durations = new SeriesHistogram(options.registry, {
-      name: 'protogate_program_call_duration_seconds',
-      help: 'Time from a call of a program to its reply, with the waiting time and the state; _count is the number of calls.',
-      buckets: DURATION_BOUNDS_MS.map((ms) => ms / 1000),
+  constructor(context: SourceContext) {
+    const { config, schemas, catalog } = context;
+    this.#context = context;
+    if (config.programs.length === 0) return;
+    this.needs = ['schemas', 'nats'];
+    // The schema of a program can be added to the bucket later.
+    schemas.onChange(() => {
+      for (const membership of catalog.memberships) membership.updateKinds();
     });
   }
 
-  /** Call it before the memberships join. Opens the buckets in the background, so that the log names their problems before the first call. */
+  /** Opens the buckets in the background, so that the log names their problems before the first call. */
   connect(connection: NatsConnection): void {
-    const { config, logger } = this.#options;
+    const { config, logger } = this.#context;
     if (config.programs.length === 0) return;
     this.#requester = new Requester(connection);
     for (const { state } of config.programs) {
@@ -66,26 +63,24 @@ export class Programs {
     }
   }
 
-  /** The kinds to host in a membership. */
-  kindsIn(membership: string): readonly ClusterKind[] {
-    return this.#entriesIn(membership).flatMap((entry) => this.#kindsOf(entry));
+  kindsIn(membership: Membership): readonly ClusterKind[] {
+    return this.#entriesIn(membership).flatMap((entry) => (this.#hosted.get(entry) ?? this.#host(entry, membership))?.kinds ?? []);
   }
 
-  /** Names of the kinds that this process should host in a membership, but cannot host now. @param canHost false: none can be hosted */
-  missingIn(membership: string, canHost: boolean): readonly string[] {
-    return this.#entriesIn(membership).flatMap((entry) => (canHost && this.#kinds.has(entry) ? [] : entry.kind));
+  missingIn(membership: Membership, hasNeeds: boolean): readonly string[] {
+    const canHost = hasNeeds && membership.cluster.role !== 'client';
+    return this.#entriesIn(membership).flatMap((entry) => (canHost && this.#hosted.has(entry) ? [] : entry.kind));
   }
 
   /**
-   * Lets the actors complete their waiting calls until `stopping` settles. Then waits for the requests in flight, because their callers would send
+   * Lets the actors complete their waiting calls until they have stopped. Then waits for the requests in flight, because their callers would send
    * them again after this gateway has left.
-   * @param signal ends the wait
    */
-  async drain(stopping: Promise<unknown>, signal: AbortSignal): Promise<void> {
-    this.#isDraining = true;
+  async drain(membership: Membership, stopping: Promise<void>, deadline: AbortSignal): Promise<void> {
+    this.#draining.add(membership);
     await stopping;
-    this.#isDraining = false;
-    await until(() => signal.aborted || this.#programs.every(({ capacity }) => capacity.calls === 0), Number.POSITIVE_INFINITY);
+    this.#draining.delete(membership);
+    await Promise.all(this.#entriesIn(membership).map((entry) => this.#hosted.get(entry)?.path.table.inFlight.idle(deadline)));
   }
 
   /** Ends the calls in flight with an error. */
@@ -95,29 +90,32 @@ export class Programs {
     for (const store of this.#stores.values()) store.close();
   }
 
-  #entriesIn(membership: string): readonly ProgramConfig[] {
-    return this.#options.config.programs.filter((entry) => entry.in === membership);
+  #entriesIn({ name }: Membership): readonly ProgramConfig[] {
+    return this.#context.config.programs.filter((entry) => entry.in === name);
   }
 
-  #kindsOf(entry: ProgramConfig): readonly ClusterKind[] {
-    const known = this.#kinds.get(entry);
-    if (known !== undefined) return known;
-    const { config, schemas, transcoder, turns, tracing, logger } = this.#options;
+  /** Returns undefined until the schemas define the kind. */
+  #host(entry: ProgramConfig, membership: Membership): HostedProgram | undefined {
+    const { config, schemas, transcoder, turns, metrics, logger } = this.#context;
+    const { limits } = config;
     const service = schemas.current.findService(entry.kind);
-    if (service === undefined) return [];
-    const membership = config.memberships.find(({ name }) => name === entry.in)!;
-    const dialect = dialects[membership.dialect];
+    if (service === undefined) return undefined;
+    const { dialect, clusterName: cluster } = membership;
     const name = dialect.grain.kindNameOf(service.name);
-    const program = new Program({
-      ...{ config: entry, cluster: membership.cluster, dialect, limits: config.limits, schemas, transcoder, turns },
-      requester: () => this.#requester!,
+    const requester = () => this.#requester!;
+    const program = new Program({ config: entry, cluster, dialect, limits, schemas, transcoder, turns, requester });
+    const resolved = { isKnown: true, kind: name, membership: entry.in, method: undefined };
+    const path = new CallPath({
+      origin: { door: 'program' },
+      metrics,
+      kinds: { resolve: () => resolved },
+      // Each program has its own capacity, so that one without replies does not block others.
+      capacity: new CallCapacity({ maxCalls: limits.inFlight, maxBytes: limits.inFlightBytes }),
     });
-    this.#programs.push(program);
     const { state } = entry;
     const shared: ProgramKind = {
-      ...{ program, tracing, isReentrant: entry.reentrant, isDraining: () => this.#isDraining },
+      ...{ program, path, isReentrant: entry.reentrant, isDraining: () => this.#draining.has(membership) },
       states: state && { store: () => this.#stores.get(state.bucket)!, ttlMs: state.ttl, memory: this.#memory },
-      durations: byName((code) => this.#durations.series({ membership: entry.in, kind: name, code })),
       logger: logger.child({ membership: entry.in }),
     };
     const kind: ClusterKind = {
@@ -127,9 +125,9 @@ export class Programs {
       passivatesInWindow: true,
       create: (init) => new ProgramActor(shared, init),
     };
-    const kinds = [kind, programMarker(name)];
-    this.#kinds.set(entry, kinds);
-    return kinds;
+    const hosted = { kinds: [kind, programMarker(name)], path };
+    this.#hosted.set(entry, hosted);
+    return hosted;
   }
 
   /** Never rejects. Each call tries again. */
@@ -139,7 +137,7 @@ export class Programs {
       await connection.ready(signal);
       await store.durability(signal);
     } catch (error) {
-      if (!signal.aborted) this.#options.logger.error({ bucket }, `programs cannot store their state: ${toError(error).message}`);
+      if (!signal.aborted) this.#context.logger.error({ bucket }, `programs cannot store their state: ${toError(error).message}`);
     }
   }
 }

@@ -4,17 +4,18 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
-import type { AnyCall, ClusterClient, ContentType } from '../api/cluster-client.ts';
+import type { AnyCall, ContentType } from '../api/cluster-client.ts';
+import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { PartStatus } from '../api/readiness.ts';
-import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import type { Turns } from '../api/turns.ts';
+import { CallPath, failure, OK } from '../calls/call-path.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleteMarker } from '../nats/client/delete-marker.ts';
 import type { StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { TurnBatcher } from '../nats/turn-batcher.ts';
-import { ApiMetrics } from '../telemetry/metrics.ts';
-import { ObservedCall } from '../telemetry/observed-call.ts';
+import { CallMetrics } from '../telemetry/call-metrics.ts';
 import { Acknowledger } from './acknowledger.ts';
 import { messageIdOf } from './dead-letter.ts';
 import { DeadLetterPublisher, type DeadLetterPublisherOptions } from './dead-letter-publisher.ts';
@@ -27,7 +28,7 @@ import { StreamConsumer, type StreamLease } from './stream-consumer.ts';
 
 export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterPublisherOptions, 'deadLetter'> {
   readonly connection: NatsConnection;
-  readonly clusters: Pick<ClusterClient, 'call'>;
+  readonly clusters: Pick<Clusters, 'resolve' | 'call'>;
   /** Distributes messages with large bodies over turns of the event loop. */
   readonly turns: Turns;
   /** Converts a message to a call. @throws ProtogateError BAD_REQUEST */
@@ -35,7 +36,7 @@ export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterP
   /** Format of all bodies. @default the `Content-Type` header */
   readonly contentType?: ContentType | undefined;
   /** Checks the access rules. @default every call is allowed. @throws ProtogateError DENIED */
-  readonly admit?: ((call: AnyCall, message: StreamMessage) => void) | undefined;
+  readonly admit?: ((subject: string, call: AnyCall, resolved: Resolved) => void) | undefined;
   /** Returns true for an outage: an error that has nothing to do with the message. The call is then retried without a limit. */
   readonly isOutage: (error: ApiError) => boolean;
   /** If present, the stream is ordered: only the gateway with the lease pulls, and it handles the messages of one actor one after the other. */
@@ -44,7 +45,7 @@ export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterP
   readonly onStream?: ((stream: StreamInfo) => Promise<void>) | undefined;
   /** Delay before each retry. The last value is used for all further retries. */
   readonly backoffMs: readonly number[];
-  readonly metrics?: ApiMetrics;
+  readonly metrics?: CallMetrics;
   readonly logger: Logger;
 }
 
@@ -104,7 +105,7 @@ const MAX_HANDLED = 10_000;
 export class StreamIngestion {
   readonly #options: StreamIngestionOptions;
   readonly #consumer: StreamConsumer;
-  readonly #metrics: ApiMetrics;
+  readonly #path: CallPath;
   readonly #noHeaders: CallHeaders;
   readonly #infoOf: (message: StreamMessage) => DeliveryInfo;
   readonly #filter: SubjectPattern;
@@ -136,7 +137,7 @@ export class StreamIngestion {
   constructor(options: StreamIngestionOptions) {
     const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
     this.#options = options;
-    this.#metrics = options.metrics ?? new ApiMetrics();
+    this.#path = new CallPath({ origin: { door: 'stream' }, metrics: options.metrics ?? new CallMetrics(), kinds: options.clusters });
     this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger });
     this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
     this.#infoOf = deliveryInfoReader(stream, durable);
@@ -279,43 +280,44 @@ export class StreamIngestion {
   }
 
   #parseCall({ message, sequence }: Delivery): AnyCall {
-    const { callOf, contentType, admit, stream } = this.#options;
+    const { callOf, contentType, stream } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
-    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
-    admit?.(call, message);
-    return call;
+    return { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
   }
 
   #start(delivery: Delivery): void {
     const { call, skipReason } = delivery;
     if (skipReason !== undefined) void this.#deadLetter(delivery, skipReason);
-    else if (call !== undefined) this.#call(delivery, call);
+    else if (call !== undefined) void this.#call(delivery, call);
     else this.#schedule(delivery);
   }
 
-  #call(delivery: Delivery, call: AnyCall): void {
+  async #call(delivery: Delivery, call: AnyCall): Promise<void> {
+    const { clusters, admit, turns, stream } = this.#options;
+    const { subject } = delivery.message;
     delivery.isActive = true;
     delivery.attempts++;
-    const { clusters, turns, stream } = this.#options;
-    const observed = ObservedCall.ofMessage(this.#metrics, 'stream', delivery.message.subject, call);
-    const send = () =>
-      call.body.length > LARGE_BODY_BYTES ? turns.next(`stream ${stream}`).then(() => clusters.call(call)) : clusters.call(call);
-    observed.run(send).then(
-      () => {
-        observed.end('OK');
-        this.#lastRepliedKey = delivery.key;
-        this.#scheduler.onCallEnded(delivery);
-        this.#complete(delivery, 'acked');
+    let error: unknown;
+    const outcome = await this.#path.run({
+      source: subject,
+      read: () => call,
+      admit: (resolved) => admit?.(subject, call, resolved),
+      load: () => ({ target: call, bytes: call.body.length }),
+      send: async (resolved) => {
+        await turns.run(`stream ${stream}`, call.body.length, () => clusters.call(call, resolved));
+        return OK;
       },
-      (thrown: unknown) => {
-        const { code, message } = apiErrorOf(thrown);
-        observed.end(code, message);
-        this.#scheduler.onCallEnded(delivery);
-        this.#onFailure(delivery, thrown);
+      fail: (thrown) => {
+        error = thrown;
+        return failure(thrown);
       },
-    );
+    });
+    if (outcome === OK) this.#lastRepliedKey = delivery.key;
+    this.#scheduler.onCallEnded(delivery);
+    if (outcome === OK) this.#complete(delivery, 'acked');
+    else this.#onFailure(delivery, error);
   }
 
   #onFailure(delivery: Delivery, thrown: unknown): void {

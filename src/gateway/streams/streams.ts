@@ -2,14 +2,14 @@ import { randomUUID } from 'node:crypto';
 import type { ApiError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { Lease, type Persistence } from '../../member/state/index.ts';
-import type { ClusterClient } from '../api/cluster-client.ts';
+import type { Clusters } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { Turns } from '../api/turns.ts';
 import { findSchemaProblems } from '../checks/route-schemas.ts';
 import { filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';
-import { AmbiguousKind } from '../clusters/kind-names.ts';
+import { AmbiguousKind } from '../clusters/kind-catalog.ts';
 import { NotJoined } from '../clusters/membership.ts';
 import { KindUnresponsive } from '../clusters/unresponsive-kinds.ts';
 import type { RouteConfig, StreamConfig } from '../config/index.ts';
@@ -19,7 +19,7 @@ import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { compileRoute } from '../routes/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
-import type { ApiMetrics } from '../telemetry/metrics.ts';
+import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import { DeadLetterQueue } from './dead-letter-queue.ts';
 import { StreamIngestion } from './stream-ingestion.ts';
 import { originsOf, subjectsOf } from './stream-subjects.ts';
@@ -33,13 +33,13 @@ export interface StreamsOptions {
   readonly replies: Pick<ReplySubjects, 'refuse'>;
   /** Identifies this process. */
   readonly id: string;
-  readonly clusters: ClusterClient;
+  readonly clusters: Clusters;
   readonly access: Access;
   readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
   readonly turns: Turns;
   /** See `compileRoute`. */
   readonly ignoreCase: boolean;
-  readonly metrics: ApiMetrics;
+  readonly metrics: CallMetrics;
   readonly logger: Logger;
 }
 
@@ -115,7 +115,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
       if (isFirst) warnAboutRoutes(found, options);
       isFirst = false;
     },
-    admit: access.restricts ? (call, { subject }) => access.admitNats(subject, call) : undefined,
+    admit: access.restricts ? access.admitNats.bind(access) : undefined,
     // SHED is an outage, because the message was not sent. NO_SUCH_KIND is an outage only if the configuration names the kind. If the
     // message names the kind, this kind may never exist.
     isOutage: (error) =>

@@ -1,89 +1,99 @@
-import { type ByName, byName } from '../../common/by-name.ts';
-import { makeRoom } from '../../common/make-room.ts';
-import { CallCounts, type OutcomeCode } from './call-counts.ts';
-import type { TappedNames } from './call-tap.ts';
+import { detached } from '../../common/excerpt.ts';
+import { InFlight } from '../../common/in-flight.ts';
+import type { Resolved } from '../api/clusters.ts';
+import { MAX_KINDS } from '../api/max-kinds.ts';
+import { CallCounts } from './call-counts.ts';
 
-/** More about a call than its kind. */
-export interface CallDetails {
-  /** Name of the membership of the caller, if the caller is a member of another cluster. */
-  readonly from?: string | undefined;
-  readonly method?: string | undefined;
-  /** Name of the called membership, if the caller or the configuration has chosen one. */
-  readonly membership?: string | undefined;
-  /** For `CallTap`. Can be set until the call has ended. */
-  tapped?: TappedNames | undefined;
+/** Where calls come from: the value of the label `door`. `federation` and `program` are calls of members to actors of this gateway. */
+export type Door = 'nats' | 'http' | 'stream' | 'federation' | 'program';
+
+/** What all calls of one table have in common. */
+export interface CallOrigin {
+  readonly door: Door;
+  /** For `federation`: the names of the memberships of the callers and of the actors. */
+  readonly memberships?: { readonly from: string; readonly to: string };
+  /** True if the requests only find an actor, and do not call it. */
+  readonly isLookup?: boolean;
 }
 
-/** What a call reaches. Contains only names of the configuration, the schemas and the members, because callers can make up any others. */
-export interface CallTarget {
-  /** Name of the membership. Empty if no membership hosts the kind. */
+/** The calls of one method. */
+export interface CallRow {
+  /** The name of the kind that the callers have used, or `unknown`. */
+  readonly name: string;
+  /** Name of the membership that got the calls. Empty if there is none, or more than one. */
   readonly to: string;
-  readonly kind: string;
+  /** Full name. Undefined if no member hosts the kind. Empty for topics, and for actors that are not virtual. */
+  readonly kind: string | undefined;
+  /** `-` for bare messages, `unknown` if no schema defines the method. Empty without a kind. */
   readonly method: string;
-}
-
-/** The names in a call. Empty if it has none: topics, and actors that are not virtual, have no kind. */
-export interface CallNames {
-  readonly kind: string;
-  readonly method: string;
-  readonly membership: string;
-}
-
-export type TargetOf = (names: CallNames) => CallTarget;
-
-interface Entry extends CallTarget {
-  readonly from: string;
   readonly counts: CallCounts;
 }
 
-/** Maximum number of entries, and of names that are remembered. */
-const MAX_ENTRIES = 1000;
+const UNKNOWN = 'unknown';
+/** Further calls are counted only by the name of their kind. Rows are never removed, because the counters of Prometheus must not decrease. */
+const MAX_ROWS = 10_000;
 
-/** Counts the calls of each method by the side that they came from. */
+/**
+ * The calls of one `CallPath`. Only `ObservedCall` adds to it. The metrics, the dashboard and the statistics of the NATS service are sums of
+ * its rows.
+ */
 export class CallTable {
-  readonly #targetOf: TargetOf;
-  readonly #entries = new Map<string, Entry>();
-  /** By `from`, and by the membership, kind and method in the call: to find the target takes much longer than all of these steps. */
-  #entryOf!: ByName<ByName<ByName<ByName<Entry>>>>;
-  #remembered = 0;
+  readonly origin: CallOrigin;
+  readonly inFlight = new InFlight();
+  readonly rows: CallRow[] = [];
+  readonly #byName = new Map<string, CallRow[]>();
 
-  constructor(targetOf: TargetOf) {
-    this.#targetOf = targetOf;
-    this.forgetNames();
+  constructor(origin: CallOrigin) {
+    this.origin = origin;
   }
 
-  get entries(): Iterable<Entry> {
-    return this.#entries.values();
+  /**
+   * Callers can make up any number of names. So a name gets its own rows only if it is known, or was known before.
+   * @param called the names of the kind and the method that the caller has used
+   */
+  rowOf(called: { readonly kind: string | undefined; readonly method: string | undefined }, resolved: Resolved | undefined): CallRow {
+    const hasRows = called.kind !== undefined && (this.#byName.has(called.kind) || (resolved?.isKnown && this.#byName.size < MAX_KINDS));
+    const name = hasRows ? called.kind : UNKNOWN;
+    const to = resolved?.membership ?? '';
+    const kind = called.kind === undefined ? '' : resolved?.kind;
+    const method = kind ? (resolved?.method?.name ?? labelOf(called.method)) : '';
+    return this.#find(name, to, kind, method) ?? this.#add(name, to, kind, method);
   }
 
-  add(from: string, kind: string, { method = '', membership = '' }: CallDetails, code: OutcomeCode, durationMs: number): void {
-    // Without a method, a request over HTTP only looks for an actor.
-    if (from === 'http' && method === '') return;
-    // Callers can make up any number of names.
-    if (this.#remembered >= MAX_ENTRIES) this.forgetNames();
-    this.#entryOf(from)(membership)(kind)(method).counts.add(code, durationMs);
+  #find(name: string, to: string, kind: string | undefined, method: string): CallRow | undefined {
+    for (const row of this.#byName.get(name) ?? []) if (row.method === method && row.kind === kind && row.to === to) return row;
+    return undefined;
   }
 
-  /** Call it when the members have changed, because the same names can then mean another target. */
-  forgetNames(): void {
-    this.#remembered = 0;
-    this.#entryOf = byName((from) =>
-      byName((membership) => byName((kind) => byName((method) => this.#find(from, this.#targetOf({ kind, method, membership }))))),
-    );
+  #add(called: string, to: string, kind: string | undefined, method: string): CallRow {
+    if (this.rows.length >= MAX_ROWS && kind) return this.#find(called, '', undefined, '') ?? this.#add(called, '', undefined, '');
+    const name = detached(called);
+    const row = { name, to, kind: kind && detached(kind), method, counts: new CallCounts() };
+    this.rows.push(row);
+    this.#byName.set(name, [...(this.#byName.get(name) ?? []), row]);
+    return row;
   }
+}
 
-  #find(from: string, target: CallTarget): Entry {
-    this.#remembered++;
-    const key = JSON.stringify([from, target]);
-    let entry = this.#entries.get(key);
-    if (entry === undefined) {
-      entry = { from, ...target, counts: new CallCounts() };
-      if (this.#entries.size >= MAX_ENTRIES) {
-        makeRoom(this.#entries, MAX_ENTRIES);
-        this.forgetNames();
-      }
-      this.#entries.set(key, entry);
-    }
-    return entry;
+/** For a method that no schema defines. */
+function labelOf(method: string | undefined): string {
+  if (method === undefined) return '';
+  return method === '-' ? '-' : UNKNOWN;
+}
+
+/** Adds up the rows that have the same labels. @param labelsOf returns undefined to leave a row out */
+export function sumBy<Row extends { readonly counts: CallCounts }, Labels>(
+  rows: readonly Row[],
+  labelsOf: (row: Row) => Labels | undefined,
+): (readonly [Labels, CallCounts])[] {
+  const groups = new Map<string, { readonly labels: Labels; readonly rows: Row[] }>();
+  for (const row of rows) {
+    const labels = labelsOf(row);
+    if (labels === undefined) continue;
+    const key = JSON.stringify(labels);
+    const group = groups.get(key) ?? { labels, rows: [] };
+    groups.set(key, group);
+    group.rows.push(row);
   }
+  return Array.from(groups.values(), (group) => [group.labels, CallCounts.sum(group.rows)]);
 }

@@ -1,6 +1,17 @@
 import { Listeners } from '../../common/listeners.ts';
-import type { AnyCall, GrainCall } from '../api/cluster-client.ts';
+import type { ActorTarget, ContentType } from '../api/cluster-client.ts';
 import type { OutcomeCode } from './call-counts.ts';
+
+/** The parts of a call that `tappedNames` reads. */
+export interface ShownCall {
+  readonly kind?: string;
+  readonly identity?: string;
+  readonly method?: string | undefined;
+  readonly topic?: string;
+  readonly actor?: ActorTarget;
+  readonly body?: Uint8Array;
+  readonly contentType?: ContentType;
+}
 
 /** The parts of a call that viewers see, besides its result. */
 export interface TappedNames {
@@ -43,27 +54,22 @@ export class CallTap {
     return this.#viewers.add(viewer);
   }
 
-  /**
-   * Returns no reference to the call, because its body can be large. Undefined without a viewer.
-   * @param call undefined if the message cannot be read
-   */
-  namesIn(call: AnyCall | undefined, subject?: string): TappedNames | undefined {
-    if (!this.isOpen) return undefined;
-    return { ...(subject !== undefined && { subject }), ...(call && { ...targetOf(call), body: bodyOf(call) }) };
-  }
-
   show(call: TappedCall): void {
     this.#viewers.emit(call);
   }
 }
 
-function targetOf(call: AnyCall): Pick<TappedNames, 'topic' | 'actor'> | Pick<GrainCall, 'kind' | 'identity' | 'method'> {
-  if ('topic' in call) return { topic: call.topic };
-  if ('actor' in call) return { actor: call.actor.id };
-  return { kind: call.kind, identity: call.identity, method: call.method };
+/**
+ * Returns no reference to the call, because its body can be large.
+ * @param call undefined if it was not read
+ */
+export function tappedNames(call: ShownCall | undefined, subject: string | undefined): TappedNames {
+  const { kind, identity, method, topic, actor, body, contentType } = call ?? {};
+  const names = { subject, kind, identity, method, topic, actor: actor?.id, body: body && startOf(body, contentType) };
+  return Object.fromEntries(Object.entries(names).filter(([, value]) => value !== undefined));
 }
 
-function bodyOf({ body, contentType }: AnyCall): string {
+function startOf(body: Uint8Array, contentType: ContentType | undefined): string {
   const start = Buffer.from(body.buffer, body.byteOffset, Math.min(body.length, MAX_BODY_BYTES));
   return start.toString(contentType === 'application/json' ? 'utf8' : 'base64') + (body.length > MAX_BODY_BYTES ? '…' : '');
 }

@@ -1,79 +1,73 @@
-import type { AnyCall } from '../api/cluster-client.ts';
-import type { OutcomeCode } from './call-counts.ts';
-import type { CallDetails } from './call-table.ts';
-import type { CallTap, TappedNames } from './call-tap.ts';
-import type { ApiMetrics, Door } from './metrics.ts';
-import type { CallSpan } from './tracing.ts';
+import type { Resolved } from '../api/clusters.ts';
+import type { Outcome } from './call-counts.ts';
+import { type CallMetrics, sideOf } from './call-metrics.ts';
+import type { CallTable } from './call-table.ts';
+import { type ShownCall, type TappedNames, tappedNames } from './call-tap.ts';
+import type { CallSpan, TracedCall } from './tracing.ts';
 
-/** The names that a call has when it begins. */
-export interface BegunCall extends Pick<CallDetails, 'from' | 'method' | 'membership'> {
-  /** Absent for topics and actors that are not virtual. */
-  readonly kind?: string;
-}
+type Headers = Readonly<Record<string, string>>;
 
 /**
  * A call that the gateway observes from its beginning to its end: it is counted, measured and traced, and viewers can see it (`CallTap`). Has no
  * reference to the call itself, because its body can be large.
  */
-export class ObservedCall implements CallDetails {
-  readonly from: string | undefined;
-  readonly method: string | undefined;
-  readonly membership: string | undefined;
-  tapped: TappedNames | undefined;
-  readonly #tap: CallTap;
-  readonly #end: ReturnType<ApiMetrics['begin']>;
+export class ObservedCall {
+  /** The names that the caller has used. Undefined until `identify`. */
+  kind: string | undefined = undefined;
+  method: string | undefined = undefined;
+  readonly #metrics: CallMetrics;
+  readonly #table: CallTable;
+  readonly #source: string | undefined;
+  readonly #startedMs = performance.now();
+  #resolved: Resolved | undefined;
+  #tapped: TappedNames | undefined;
   #span: CallSpan | undefined;
+  #hasEnded = false;
 
-  /** Begins a call that is only counted and measured. */
-  constructor(metrics: ApiMetrics, door: Door, { kind = '', from, method, membership }: BegunCall, startedMs?: number) {
-    this.from = from;
-    this.method = method;
-    this.membership = membership;
-    this.tapped = undefined;
-    this.#tap = metrics.tap;
-    this.#end = metrics.begin(door, kind, startedMs, this);
+  /** @param source the subject of the NATS message, or the path of the HTTP request */
+  constructor(metrics: CallMetrics, table: CallTable, source: string | undefined) {
+    this.#metrics = metrics;
+    this.#table = table;
+    this.#source = source;
+    this.show(undefined);
   }
 
-  /** Begins a call over HTTP or from another cluster. @param path of the HTTP request */
-  static ofRequest(
-    metrics: ApiMetrics,
-    door: 'http' | 'federation',
-    call: BegunCall & { readonly headers: object | undefined },
-    path?: string,
-  ): ObservedCall {
-    const observed = new ObservedCall(metrics, door, call);
-    observed.#span = metrics.tracing?.startCall(call, path);
-    return observed;
-  }
-
-  /** Begins the call of a NATS message. @param call undefined if the message cannot be read */
-  static ofMessage(
-    metrics: ApiMetrics,
-    door: 'nats' | 'stream',
-    subject: string,
-    call: AnyCall | undefined,
-    startedMs?: number,
-  ): ObservedCall {
-    const names = call === undefined ? {} : 'actor' in call ? call.actor : call;
-    const observed = new ObservedCall(metrics, door, names, startedMs);
-    observed.show(call, subject);
-    observed.#span = call && metrics.tracing?.startMessage(call, subject, door);
-    return observed;
+  /** Call it when the call was read. Begins the span. */
+  identify(call: ShownCall & TracedCall, resolved: Resolved): void {
+    const { door, isLookup } = this.#table.origin;
+    this.kind = call.kind;
+    this.method = call.method;
+    this.#resolved = resolved;
+    this.show(call);
+    if (!isLookup) this.#span = this.#metrics.tracing?.start(door, call, this.#source);
   }
 
   /** Viewers see the names and the body of this call when it has ended. */
-  show(call: AnyCall | undefined, subject?: string): void {
-    this.tapped = this.#tap.namesIn(call, subject);
+  show(call: ShownCall | undefined): void {
+    if (this.#metrics.tap.isOpen) this.#tapped = tappedNames(call, this.#table.origin.door === 'http' ? undefined : this.#source);
   }
 
-  /** Requests that `work` sends belong to the span of this call. With `args`, callers in the hot path need no closure. */
-  run<Args extends unknown[], T>(work: (...args: Args) => T, ...args: Args): T {
-    return this.#span === undefined ? work(...args) : this.#span.run(work, args);
+  /** Adds the trace context of this call. */
+  traced(headers: Headers | undefined): Headers | undefined {
+    return this.#span?.inject(headers) ?? headers;
   }
 
-  /** `isLost` means that the call failed and its sender does not know. */
-  end(code: OutcomeCode, problem?: string, endedMs?: number, isLost?: boolean): void {
+  /** Requests that `sender` sends belong to the span of this call. */
+  send<T>(sender: { send(resolved: Resolved): T }, resolved: Resolved): T {
+    return this.#span === undefined ? sender.send(resolved) : this.#span.run(() => sender.send(resolved));
+  }
+
+  /** Only the first call has an effect. */
+  end(outcome: Outcome): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    const { code, problem, isLost } = outcome;
+    const ms = performance.now() - this.#startedMs;
+    const { name, counts } = this.#table.rowOf(this, this.#resolved);
+    counts.add(outcome, ms);
     this.#span?.end(code, problem);
-    this.#end(code, endedMs, isLost);
+    if (isLost) this.#metrics.lost.inc({ kind: name, code });
+    const from = this.#tapped && sideOf(this.#table.origin);
+    if (from !== undefined) this.#metrics.tap.show({ at: Math.round(Date.now() - ms), from, code, ms, ...this.#tapped });
   }
 }

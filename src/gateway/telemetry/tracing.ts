@@ -12,6 +12,7 @@ import {
 } from '@opentelemetry/api';
 import { VERSION } from '../../common/version.ts';
 import type { OutcomeCode } from './call-counts.ts';
+import type { Door } from './call-table.ts';
 
 /** The parts of a call that its span shows. */
 export interface TracedCall {
@@ -37,22 +38,26 @@ export class Tracing {
     return tracer && new Tracing(tracer);
   }
 
-  /** For a call over HTTP or from another cluster. An instrumentation may already have created a span for it, which is the parent then. */
-  startCall(call: TracedCall, path?: string): CallSpan {
+  /** @param source the subject of the NATS message, or the path of the HTTP request */
+  start(door: Door, call: TracedCall, source: string | undefined): CallSpan {
     const active = context.active();
-    const attributes = path === undefined ? {} : { 'http.request.method': 'POST', 'url.path': path };
-    return this.#start(call, SpanKind.SERVER, attributes, trace.getSpan(active) && active);
-  }
-
-  /** For a call over NATS. All messages have the context in which the gateway connected. So it cannot contain the parent. */
-  startMessage(call: TracedCall, subject: string, door: 'nats' | 'stream'): CallSpan {
-    const kind = door === 'stream' ? SpanKind.CONSUMER : SpanKind.SERVER;
-    return this.#start(call, kind, { 'messaging.system': 'nats', 'messaging.destination.name': subject });
-  }
-
-  /** For a request that an actor of this gateway sends to a program. The span of the message that the actor handles is the parent. */
-  startRequest(kind: string): CallSpan {
-    return this.#start({ kind, headers: undefined }, SpanKind.CLIENT, { 'messaging.system': 'nats' }, context.active());
+    switch (door) {
+      case 'http':
+      case 'federation': {
+        const attributes = door === 'http' ? { 'http.request.method': 'POST', 'url.path': source } : {};
+        // An instrumentation may already have created a span for the call, which is the parent then.
+        return this.#start(call, SpanKind.SERVER, attributes, trace.getSpan(active) && active);
+      }
+      case 'nats':
+      case 'stream': {
+        // All messages have the context in which the gateway connected. So it cannot contain the parent.
+        const attributes = { 'messaging.system': 'nats', 'messaging.destination.name': source };
+        return this.#start(call, door === 'stream' ? SpanKind.CONSUMER : SpanKind.SERVER, attributes);
+      }
+      case 'program':
+        // The parent is the span of the message that the actor handles.
+        return this.#start(call, SpanKind.CLIENT, { 'messaging.system': 'nats' }, active);
+    }
   }
 
   #start({ kind, method, messageType, headers }: TracedCall, spanKind: SpanKind, more: object, active?: Context): CallSpan {
@@ -75,8 +80,8 @@ export class CallSpan {
   }
 
   /** Requests that `work` sends belong to this span. */
-  run<Args extends unknown[], T>(work: (...args: Args) => T, args: Args): T {
-    return context.with(this.#context, work, undefined, ...args);
+  run<T>(work: () => T): T {
+    return context.with(this.#context, work);
   }
 
   /** Returns the headers with the trace context of this span. */

@@ -46,15 +46,16 @@ describe('CallCapacity', () => {
     const clusters = [undefined, 'dotnet', 'go', 'unknown'];
     for (const first of [0, 1]) {
       const capacity = capacityOf(4096);
+      let calls = 0;
       for (const membership of [...clusters.slice(first), ...clusters.slice(0, first)]) {
         assert.throws(
           () => {
-            for (let i = 0; ; i++) capacity.acquire('shop.Order', { identity: String(i), membership });
+            for (let i = 0; ; i++, calls++) capacity.acquire('shop.Order', { identity: String(i), membership });
           },
           { code: 'SHED' },
         );
       }
-      assert.equal(capacity.calls, 3277);
+      assert.equal(calls, 3277);
       assert.ok(!capacity.hasRoom('shop.Order', { identity: 'x', membership: 'kotlin' }));
       assert.ok(fill(capacity, 'shop.Cart', String) > 600);
     }

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { readToken } from '../../../src/common/secret.ts';
-import type { GrainCall } from '../../../src/gateway/api/cluster-client.ts';
+import type { AnyCall, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig } from '../../../src/gateway/config/index.ts';
 import { formatSubject } from '../../../src/gateway/nats/index.ts';
 import { run } from '../../cli/run.ts';
 import { startHttpApi } from '../http-api/start-http-api.ts';
-import { callerOf, hosting } from '../kinds.ts';
+import { catalogOf, hosting, schemasWith } from '../kinds.ts';
 
 /** The schemas define `shop.Order`. Without a schema, `Twice` is ambiguous. */
-const kinds = callerOf(
+const kinds = catalogOf(
   [hosting('dotnet', ['shop.Order', 'a.Twice', 'b.Twice', 'a.Once', 'a.Solo']), hosting('other', ['evil.Order', 'b.Solo'])],
-  ['shop.Order'],
+  schemasWith(['shop.Order']),
 );
 const call = (kind: string, method = 'Get', identity = 'i'): GrainCall => ({
   kind,
@@ -24,12 +24,16 @@ const call = (kind: string, method = 'Get', identity = 'i'): GrainCall => ({
   headers: {},
 });
 
+function admitNats(rules: readonly AccessConfig[], subject: string, asked: AnyCall): void {
+  new Access(rules, kinds).admitNats(subject, asked, kinds.resolve('kind' in asked ? asked : {}));
+}
+
 function nats(rules: readonly AccessConfig[], asked: GrainCall): boolean {
-  return allows(() => new Access(rules, kinds).admitNats(formatSubject('grain', asked), asked));
+  return allows(() => admitNats(rules, formatSubject('grain', asked), asked));
 }
 
 function http(rules: readonly AccessConfig[], token: string | undefined, kind?: string, method?: string): boolean {
-  const target = kind === undefined ? undefined : { kind, ...(method !== undefined && { method }) };
+  const target = kind === undefined ? undefined : { kind, resolved: kinds.resolve({ kind }), ...(method !== undefined && { method }) };
   return allows(() => new Access(rules, kinds).admitHttp(token, target));
 }
 
@@ -74,7 +78,7 @@ describe('access rules', () => {
   it('do not allow calls to actors that are not virtual if the rule lists kinds or methods', () => {
     const { kind: _, identity: __, method: ___, ...base } = call('');
     const asked = { ...base, actor: { membership: 'go', address: 'h:1', id: 'echo' }, messageType: 'a.B' };
-    const admits = (rule: AccessConfig) => allows(() => new Access([rule], kinds).admitNats('kt.echo', asked));
+    const admits = (rule: AccessConfig) => allows(() => admitNats([rule], 'kt.echo', asked));
     assert.ok(admits({ door: 'nats', subject: 'kt.*' }));
     assert.ok(!admits({ door: 'nats', subject: 'kt.*', kinds: ['Order'] }));
     assert.ok(!admits({ door: 'nats', subject: 'kt.*', allow: ['Get'] }));
@@ -97,14 +101,16 @@ describe('access rules', () => {
       ['Order', 'evil.Order', 'DENIED'],
       ['Solo', 'b.Solo', 'UNREACHABLE'],
     ] as const) {
-      const access = new Access([{ door: 'nats', kinds: [rule] }], kinds);
-      assert.throws(() => access.admitNats('grain.x.i.Get', { ...call(called), membership: 'other' }), { code }, rule);
+      assert.throws(
+        () => admitNats([{ door: 'nats', kinds: [rule] }], 'grain.x.i.Get', { ...call(called), membership: 'other' }),
+        { code },
+        rule,
+      );
     }
   });
 
   it('deny a call only if new members cannot change the answer', () => {
-    const admit = (rule: string, called: string) => () =>
-      new Access([{ door: 'nats', kinds: [rule] }], kinds).admitNats('grain.x.i.Get', call(called));
+    const admit = (rule: string, called: string) => () => admitNats([{ door: 'nats', kinds: [rule] }], 'grain.x.i.Get', call(called));
     for (const [rule, called] of [
       ['Twice', 'a.Twice'],
       ['a.Twice', 'Twice'],

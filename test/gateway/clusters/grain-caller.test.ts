@@ -10,18 +10,17 @@ import { ProtogateError } from '../../../src/common/errors.ts';
 import type { AnyCall, GrainCall, KindInfo } from '../../../src/gateway/api/cluster-client.ts';
 import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
-import { GrainCaller } from '../../../src/gateway/clusters/grain-caller.ts';
+import type { GrainCaller } from '../../../src/gateway/clusters/grain-caller.ts';
 import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { KindUnresponsive } from '../../../src/gateway/clusters/unresponsive-kinds.ts';
 import type { LimitsConfig } from '../../../src/gateway/config/index.ts';
-import type { Offer } from '../../../src/gateway/federation/offers.ts';
 import { errorResponse } from '../../../src/gateway/http-api/http-error.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
 import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../../src/member/actor/index.ts';
@@ -29,7 +28,7 @@ import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
 import { elapse } from '../../elapse.ts';
 import { startInProcess, staticMembership } from '../in-process.ts';
-import { callerOf, hosting, noFederation } from '../kinds.ts';
+import { callerOf, catalogOf, hosting, schemasWith } from '../kinds.ts';
 import { grainBridge } from '../nats-api/echo-client.ts';
 import { withFolder } from '../schemas/shop.ts';
 import { StreamClient, StreamRig } from '../streams/stream-rig.ts';
@@ -53,7 +52,7 @@ function brokenCaller(): GrainCaller {
     },
   };
   const limits = { maxPayload: 1000, requestTimeout: 1000 } as LimitsConfig;
-  return new GrainCaller([membership], schemas, {} as Transcoder, limits, new Turns(), noFederation);
+  return callerOf([membership], schemas, {} as Transcoder, limits);
 }
 
 describe('a bug in the gateway', () => {
@@ -132,11 +131,11 @@ describe('a bug in the gateway', () => {
       clusters,
       status: () => ({ ready: true, draining: false, memberships: {} }),
       registry,
-      metrics: new ApiMetrics(registry, () => false),
+      metrics: new CallMetrics(registry),
       maxPayloadBytes: 1000,
       maxInFlight: 10,
       maxInFlightBytes: 1000,
-      access: new Access([], clusters),
+      access: new Access([], catalogOf([])),
       turns: new Turns(),
       logger,
     });
@@ -181,8 +180,9 @@ it('finds the membership that hosts a kind, or says why there is none', async ()
 it('says how to call a kind whose name only members of another cluster use', async () => {
   const home = { membership: hosting('dotnet', ['Hello']), fullName: 'Hello' };
   const offer = { home, membership: 'go', name: 'dotnet.Hello', isAvailable: () => true };
-  const offers = [offer, { ...offer, membership: 'kotlin', isAvailable: () => false }] as unknown as Offer[];
-  const clusters = callerOf([home.membership], [], offers);
+  const offers = [offer, { ...offer, membership: 'kotlin', isAvailable: () => false }];
+  home.membership.sources.all.push({ offersIn: () => offers });
+  const clusters = callerOf([home.membership]);
   const [{ offeredIn, offeredAs }] = clusters.kinds() as [KindInfo];
   assert.deepEqual([offeredIn, offeredAs], [['go'], { go: 'dotnet.Hello' }]);
   const message = 'dotnet.Hello is the name of Hello only for members of go: call Hello with the header Grain-Membership: dotnet';
@@ -213,11 +213,11 @@ it('refuses names of more than 1024 characters, because caches store them', asyn
 
 it('a kind with the same short name in another cluster does not get the calls of a kind that the schemas define', async () => {
   const [ours, evil] = [hosting('dotnet', ['hello.Slow']), hosting('other', ['evil.Slow'])];
-  const clusters = callerOf([evil, ours], ['hello.Slow']);
+  const clusters = callerOf([evil, ours], schemasWith(['hello.Slow']));
   assert.equal((await clusters.where('Slow', 'i')).membership, 'dotnet');
-  assert.equal(clusters.kindNamed('Slow'), 'hello.Slow');
-  assert.equal(clusters.kindNamed('Slow', 'other'), undefined);
-  await assert.rejects(callerOf([evil], ['hello.Slow']).where('Slow', 'i'), { code: 'NO_SUCH_KIND' });
+  assert.equal(clusters.resolve({ kind: 'Slow' }).kind, 'hello.Slow');
+  assert.equal(clusters.resolve({ kind: 'Slow', membership: 'other' }).kind, undefined);
+  await assert.rejects(callerOf([evil], schemasWith(['hello.Slow'])).where('Slow', 'i'), { code: 'NO_SUCH_KIND' });
 });
 
 it('a name keeps its meaning while the gateway joins a cluster again', async () => {
@@ -246,9 +246,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
         isForwarded: () => false,
         isProgram: () => false,
       },
-      get status() {
-        return { ready: cluster.joined, detail: 'not a member yet' };
-      },
+      whyNotJoined: 'not a member yet',
       whenJoined: (timeoutMs: number) =>
         Promise.race([once(joining, 'joined').then(() => true), elapse(timeoutMs, 'the time limit of the call').then(() => false)]),
       join: () => {
@@ -262,7 +260,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
   const limits = { maxPayload: 1000, requestTimeout: 5000, maxTimeout: 5000 } as LimitsConfig;
   const memberships = [dotnet, java] as unknown as Membership[];
   const schemas = { current: { findService: () => undefined } } as unknown as LiveSchemas;
-  const caller = new GrainCaller(memberships, schemas, transcoder, limits, new Turns(), noFederation);
+  const caller = callerOf(memberships, schemas, transcoder, limits);
   const form = 'application/json';
   const call = (target: object, timeoutMs = 5000) =>
     caller.call({
@@ -304,7 +302,7 @@ it('detects that no actor of a kind replies, and still calls each actor', async 
   const schemas = { current: {} } as unknown as LiveSchemas;
   const transcoder = { toProtobuf: () => new Uint8Array(0) } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], schemas, transcoder, limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], schemas, transcoder, limits);
   const form = 'application/json';
   const ask = (identity: string, timeoutMs?: number) =>
     clusters
@@ -349,7 +347,7 @@ it('converts each large reply in a separate turn of the event loop', async () =>
   } as unknown as Membership;
   const transcoder = { toProtobuf: () => new Uint8Array(0), fromProtobuf: () => turns.push(turn) } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits);
   const form = 'application/json';
   const call = {
     kind: 'K',
@@ -377,7 +375,7 @@ it('refuses large replies when too many bytes wait for their conversion', async 
   const transcoder = { toProtobuf: () => data, fromProtobuf: () => data } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
   const schemas = { current: {} } as unknown as LiveSchemas;
-  const clusters = new GrainCaller([membership], schemas, transcoder, limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], schemas, transcoder, limits);
   const form = 'application/json';
   const call = { kind: 'K', identity: 'i', method: '-', messageType: 'k.In', contentType: form, accept: form, headers: {} } as const;
   const callAll = async () => {
@@ -402,7 +400,7 @@ it('returns a .NET record as JSON, and ignores its format if the caller ignores 
   } as unknown as Membership;
   const schemas = { current: Schemas.load([]) };
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], schemas, new Transcoder(schemas), limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], schemas, new Transcoder(schemas), limits);
   const base = { messageType: 'google.protobuf.Empty', body: new Uint8Array(0), contentType: 'application/json', headers: {} } as const;
   const calls = [
     { ...base, kind: 'K', identity: 'i', method: '-' },
@@ -433,7 +431,7 @@ it('a method call without a reply subject fails with every error of the actor, b
     ...{ dialect: dialects.csharp, cluster: { joined: true, request } },
   } as unknown as Membership;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], schemas, new Transcoder(schemas), limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], schemas, new Transcoder(schemas), limits);
   const form = 'application/protobuf';
   const tell = (identity: string, method: string) =>
     clusters.tell({
@@ -466,7 +464,7 @@ it('callers get the reason of an error, and whether they can call again', async 
     const schemas = { current: Schemas.load([]) };
     const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
     const memberships = [membership as unknown as Membership];
-    const clusters = new GrainCaller(memberships, schemas, new Transcoder(schemas), limits, new Turns(), noFederation);
+    const clusters = callerOf(memberships, schemas, new Transcoder(schemas), limits);
     for (const [reason, retryable] of [
       ['SOLD_OUT', false],
       ['STATE_CONFLICT', true],
@@ -494,7 +492,7 @@ it('accepts a number for text if a route has built the body', async () => {
   const cluster = { joined: true, request, root };
   const membership = { name: 'm', canReceive: () => true, kinds: onlyK, dialect: dialects.csharp, cluster } as unknown as Membership;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], schemas, new Transcoder(schemas), limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], schemas, new Transcoder(schemas), limits);
   const form = 'application/json';
   const base = {
     messageType: 'google.protobuf.StringValue',
@@ -528,7 +526,7 @@ it('does not keep the body in memory while it waits for the reply', async () => 
   } as unknown as Membership;
   const transcoder = { toProtobuf: () => new Uint8Array(0) } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 2000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits);
   const form = 'application/json';
   const base = { kind: 'K', identity: 'i', method: '-', messageType: 'k.In', contentType: form, accept: form, headers: {} } as const;
   const ask = (how: 'call' | 'tell') => {
@@ -569,7 +567,7 @@ it('shortens deadlines above limits.maxTimeout for all kinds of calls', async ()
   } as unknown as Membership;
   const transcoder = { toProtobuf: () => new Uint8Array(0) } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 2000 } as LimitsConfig;
-  const clusters = new GrainCaller([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits, new Turns(), noFederation);
+  const clusters = callerOf([membership], { current: {} } as unknown as LiveSchemas, transcoder, limits);
   const form = 'application/json';
   const base = { messageType: 'k.In', body: new Uint8Array(2), contentType: form, accept: form, headers: {} } as const;
   for (const target of [

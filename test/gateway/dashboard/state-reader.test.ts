@@ -22,8 +22,8 @@ function open(t: TestContext) {
     return members.map(({ port }) => ({ kind: `K${port}`, membership: 'm', members: [`h:${port}`], offeredIn: [], methods: [] }));
   };
   const options = {
-    ...{ config: {}, originOf: undefined, status: () => ({}), doctor: async () => ({}), nats: () => undefined },
-    ...{ metrics: { inFlight: 0 }, calls: { entries: [], forgetNames() {} } },
+    ...{ config: {}, originOf: undefined, status: () => ({ memberships: {} }), doctor: async () => ({}), nats: () => undefined },
+    ...{ metrics: { inFlight: 0, byMethod: [] } },
     memberships: [{ name: 'm', dialect: { name: 'csharp' }, cluster, watch: () => () => {} }],
     clusters: { kinds, members: () => [] },
   };

@@ -3,63 +3,57 @@ import { it } from 'node:test';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
+import type { SourceContext } from '../../../src/gateway/clusters/kind-source.ts';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
-import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
 import { Federation } from '../../../src/gateway/federation/federation.ts';
-import { Offers } from '../../../src/gateway/federation/offers.ts';
-import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { ClusterTopology, type Member } from '../../../src/member/cluster/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
+import { catalogOf, schemasWith } from '../kinds.ts';
 
 /** Offers the kind Stock of the cluster `new` in the cluster `dotnet`. */
-function offersOf(memberships: readonly unknown[] = []): Offers {
-  const config = {
-    memberships: [
-      { name: 'new', dialect: 'go', cluster: 'new' },
-      { name: 'dotnet', dialect: 'csharp', cluster: 'dotnet' },
-    ],
-    federation: [{ kind: 'Stock', from: 'new', to: ['dotnet'], timeout: 4500 }],
-    limits: { inFlight: 1, inFlightBytes: 1 },
-  };
-  return new Offers({
-    ...{ logger: silentLogger, metrics: new ApiMetrics(new Registry(), () => true), config: config as unknown as GatewayConfig },
-    schemas: { current: { findService: () => undefined } } as unknown as LiveSchemas,
-    transcoder: { check: () => {} },
-    memberships: memberships as unknown as readonly Membership[],
-  });
+function offersOf(given: readonly { readonly name: string; readonly [field: string]: unknown }[] = []): Federation {
+  const memberships = Object.entries({ new: dialects.go, dotnet: dialects.csharp }).map(([name, dialect]) =>
+    Object.assign(given.find((each) => each.name === name) ?? { name }, { dialect, clusterName: name }),
+  );
+  const config = { federation: [{ kind: 'Stock', from: 'new', to: ['dotnet'], timeout: 4500 }], limits: { inFlight: 1, inFlightBytes: 1 } };
+  const parts = { catalog: catalogOf(memberships), schemas: schemasWith([]), metrics: new CallMetrics(), registry: new Registry() };
+  return new Federation({ config, logger: silentLogger, ...parts } as unknown as SourceContext);
 }
+
+const DOTNET = { name: 'dotnet' } as Membership;
+const WITHHELD = ['does not offer Stock because other members host it'];
 
 function member(...kinds: string[]): Member {
   return { id: 'a', host: '10.0.0.5', port: 8090, kinds };
 }
 
-it('a gateway can change the home cluster of a kind while another gateway still forwards to the old one', () => {
+it('a gateway can change the home cluster of a kind while another gateway still forwards to the old one', async () => {
   const offers = offersOf();
-  offers.checkMembers('dotnet', [member('Stock', '$offer.Stock@old')]);
-  assert.deepEqual(offers.withheldIn('dotnet'), []);
+  await offers.checkMembers(DOTNET, [member('Stock', '$offer.Stock@old')]);
+  assert.deepEqual(offers.problemsIn(DOTNET), []);
 });
 
-it('a gateway joins a cluster without an offered kind that members host themselves', () => {
+it('a gateway joins a cluster without an offered kind that members host themselves', async () => {
   const offers = offersOf([{ name: 'new', cluster: { joined: false } }]);
-  const names = () => offers.kindsIn('dotnet').map((kind) => kind.names);
+  const names = () => offers.kindsIn(DOTNET).map((kind) => kind.names);
   assert.deepEqual(names(), ['Stock', '$offer.Stock@new']);
   const members = [member('Stock')];
   const message = /10\.0\.0\.5:8090.* if these members are its home, exchange `from` and `to`; otherwise offer/;
-  assert.throws(() => offers.checkMembers('dotnet', members), { code: 'CONFIG_INVALID', message });
-  assert.deepEqual([names(), offers.withheldIn('dotnet')], [[], ['Stock']]);
-  offers.checkMembers('dotnet', members);
+  await assert.rejects(offers.checkMembers(DOTNET, members), { code: 'CONFIG_INVALID', message });
+  assert.deepEqual([names(), offers.problemsIn(DOTNET)], [[], WITHHELD]);
+  await offers.checkMembers(DOTNET, members);
 });
 
 it('a gateway does not wait for the home cluster of a kind that members host themselves', async () => {
   const offers = offersOf([{ name: 'new', isReachable: false, cluster: { joined: false } }]);
   const members = [member('Stock'), member('Stock', '$offer.Stock@new')];
-  assert.throws(() => offers.checkMembers('dotnet', members));
-  await offers.checkHomes('dotnet', members);
-  assert.deepEqual(offers.withheldIn('dotnet'), ['Stock']);
+  await assert.rejects(offers.checkMembers(DOTNET, members));
+  await offers.checkMembers(DOTNET, members);
+  assert.deepEqual(offers.problemsIn(DOTNET), WITHHELD);
 });
 
-it('a gateway offers the kind when no member has hosted it for a minute', (t) => {
+it('a gateway offers the kind when no member has hosted it for a minute', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let hosts: readonly Member[] = [member('Stock')];
   let onChange = (): void => {};
@@ -86,8 +80,8 @@ it('a gateway offers the kind when no member has hosted it for a minute', (t) =>
   };
   const memberships = [dotnet, home];
   const offers = offersOf(memberships);
-  assert.throws(() => offers.checkMembers('dotnet', hosts));
-  new Federation({ offers, memberships: memberships as never, registry: new Registry(), logger: silentLogger }).start();
+  await assert.rejects(offers.checkMembers(DOTNET, hosts));
+  offers.start();
   const change = (members: readonly Member[], waitMs: number) => {
     hosts = members;
     onChange();
@@ -97,7 +91,7 @@ it('a gateway offers the kind when no member has hosted it for a minute', (t) =>
   change([member('Stock')], 60_000);
   assert.equal(updates, 0, 'the member has only restarted');
   change([], 60_000);
-  assert.deepEqual([updates, offers.withheldIn('dotnet')], [1, []]);
+  assert.deepEqual([updates, offers.problemsIn(DOTNET)], [1, []]);
 });
 
 it('gateways that lose the home cluster leave the kind to each other, but one of them always offers it', (t) => {
@@ -108,20 +102,19 @@ it('gateways that lose the home cluster leave the kind to each other, but one of
       memberId: id,
       remote: { hostedKinds: new Set() },
       get members() {
-        return gateways.filter(({ offers }) => offers.kindsIn('dotnet').length > 0).map((each) => each.member);
+        return gateways.filter(({ offers }) => offers.kindsIn(DOTNET).length > 0).map((each) => each.member);
       },
     };
     const home = { name: 'new', cluster: { joined: true } };
     const memberships = [{ name: 'dotnet', cluster, watch() {}, updateKinds() {} }, home] as never;
     const offers = offersOf(memberships);
-    const federation = new Federation({ offers, memberships, registry: new Registry(), logger: silentLogger });
-    return { offers, federation, home: home.cluster, member: { ...member('Stock', '$offer.Stock@new'), id } };
+    return { offers, home: home.cluster, member: { ...member('Stock', '$offer.Stock@new'), id } };
   });
-  for (const { federation } of gateways) federation.start();
+  for (const { offers } of gateways) offers.start();
   const change = (joined: readonly boolean[], seconds: number) => {
     for (const [index, { home }] of gateways.entries()) home.joined = joined[index]!;
     t.mock.timers.tick(seconds * 1000);
-    return gateways.flatMap(({ offers, member }) => (offers.kindsIn('dotnet').length > 0 ? member.id : [])).join('');
+    return gateways.flatMap(({ offers, member }) => (offers.kindsIn(DOTNET).length > 0 ? member.id : [])).join('');
   };
   assert.equal(change([true, false, false], 50), 'abc', 'the loss may be short');
   assert.equal(change([true, true, true], 1), 'abc');
@@ -133,7 +126,7 @@ it('gateways that lose the home cluster leave the kind to each other, but one of
 
 it('a kind is available while a gateway that the members know offers it', () => {
   const cluster = { joined: true, members: [member('Stock')], remote: { hostedKinds: new Set<string>() } };
-  const [offer] = offersOf([{ name: 'dotnet', cluster }]).all;
+  const [offer] = offersOf([{ name: 'dotnet', cluster }]).offersIn(DOTNET);
   assert.equal(offer?.isAvailable(), false, 'only a member hosts the kind');
   cluster.members = [member('Stock', '$offer.Stock@new')];
   assert.equal(offer?.isAvailable(), true, 'another gateway offers it');

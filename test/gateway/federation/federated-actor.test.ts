@@ -2,10 +2,23 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { CallCapacity } from '../../../src/gateway/api/call-capacity.ts';
+import { CallPath } from '../../../src/gateway/calls/call-path.ts';
 import { FederatedActor, type OfferedKind } from '../../../src/gateway/federation/federated-actor.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { type Context, EncodedMessage, type PID } from '../../../src/member/actor/index.ts';
 import type { ClusterInit } from '../../../src/member/cluster/index.ts';
+import { resolveIn } from '../kinds.ts';
+
+function pathWith(maxBytes: number): CallPath {
+  const capacity = new CallCapacity({ maxCalls: 100, maxBytes });
+  return new CallPath({
+    origin: { door: 'federation' },
+    metrics: new CallMetrics(),
+    kinds: { resolve: (names) => resolveIn(['Counter'], names) },
+    capacity,
+  });
+}
 
 it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
   const errors: unknown[] = [];
@@ -14,8 +27,7 @@ it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
     entry: 'Counter',
     translation: { request: (request: EncodedMessage) => ({ request }), error: (error: unknown) => errors.push(error) },
     timeoutMs: 1000,
-    capacity: new CallCapacity({ maxCalls: 100, maxBytes: 10_000 }),
-    metrics: { tap: {}, begin: () => () => {} },
+    path: pathWith(10_000),
     logger: {},
   } as unknown as OfferedKind;
   const actor = new FederatedActor(kind, { identity: 'a', cluster: { system: { root: { send() {} } } } } as unknown as ClusterInit);
@@ -47,8 +59,7 @@ it('messages that arrive while the actor is being located do not overtake earlie
     entry: 'Counter',
     translation: { request: (request: EncodedMessage) => ({ request }), reply: (reply: EncodedMessage) => reply, isError: () => false },
     timeoutMs: 60_000,
-    capacity: new CallCapacity({ maxCalls: 100, maxBytes: 100_000 }),
-    metrics: { tap: {}, begin: () => () => {} },
+    path: pathWith(100_000),
     logger: { warn() {} },
   } as unknown as OfferedKind;
   const root = { send: (_: PID, { typeName }: EncodedMessage) => void received.push(typeName) };

@@ -7,6 +7,7 @@ import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { PID } from '../../../src/member/actor/index.ts';
 import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { csharp, type Dialect, go } from '../../../src/member/dialects/index.ts';
+import { catalogOf } from '../kinds.ts';
 
 interface Home {
   readonly dialect?: Dialect;
@@ -21,7 +22,7 @@ function homeKind(name: string, { dialect = csharp, service, kinds }: Home): Hom
   const directory = (hosted: readonly string[]) =>
     new KindDirectory(new ClusterTopology(0n, [{ id: 'a', host: 'h', port: 1, kinds: hosted }], [], []));
   const membership = {
-    ...{ name: 'home', dialect, kinds: directory([]), status: { detail: 'not a member yet' } },
+    ...{ name: 'home', dialect, kinds: directory([]), whyNotJoined: 'not a member yet' },
     cluster: {
       joined: false,
       get: async (identity: string, kind: string) => ({ pid: new PID('h:1', `${kind}/${identity}`), status: 'OK' }),
@@ -33,7 +34,7 @@ function homeKind(name: string, { dialect = csharp, service, kinds }: Home): Hom
     },
   };
   const schemas = { current: { findService: () => service && { name: service } } } as unknown as LiveSchemas;
-  return new HomeKind(() => membership as unknown as Membership, name, schemas);
+  return new HomeKind(name, membership as unknown as Membership, catalogOf([membership], schemas), schemas);
 }
 
 it('a call waits until the gateway has joined the home cluster', async () => {

@@ -9,7 +9,7 @@ import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { Exchange } from '../../../src/gateway/http-api/connections.ts';
 import { Dashboard } from '../../../src/gateway/http-api/dashboard.ts';
 import { LiveState } from '../../../src/gateway/http-api/live-state.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { MemoryClient } from './memory-client.ts';
 import { startHttpApi } from './start-http-api.ts';
 
@@ -94,7 +94,7 @@ describe('the dashboard', () => {
       const dashboard = new Dashboard(
         {
           access: new Access(rules, clusters),
-          metrics: new ApiMetrics(new Registry(), () => true),
+          metrics: new CallMetrics(new Registry()),
           state: () => Promise.reject(new Error('read')),
         },
         () => address,

@@ -12,7 +12,7 @@ import { readCallHeaders } from '../../../src/gateway/api/call-headers.ts';
 import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
 import { headersOf } from '../../../src/gateway/http-api/grain-request.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { startHttpApi } from './start-http-api.ts';
 
@@ -380,7 +380,7 @@ describe('HTTP API: connections', () => {
       clusters,
       status: () => state.report,
       registry: metricsRegistry,
-      metrics: new ApiMetrics(metricsRegistry, () => true),
+      metrics: new CallMetrics(metricsRegistry),
       maxPayloadBytes: 1,
       maxInFlight: 1,
       maxInFlightBytes: 1,

@@ -1,14 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ProtogateError } from '../../../src/common/errors.ts';
-import type {
-  ActivationInfo,
-  ClusterClient,
-  GrainCall,
-  GrainReply,
-  KindInfo,
-  MemberInfo,
-  WhereOptions,
-} from '../../../src/gateway/api/cluster-client.ts';
+import type { ActivationInfo, GrainCall, GrainReply, KindInfo, MemberInfo, WhereOptions } from '../../../src/gateway/api/cluster-client.ts';
+import type { CallNames, Clusters, Resolved } from '../../../src/gateway/api/clusters.ts';
+import { resolveIn } from '../kinds.ts';
 
 const LARGE = Buffer.alloc(16 * 1024 ** 2, ' ');
 
@@ -17,7 +11,7 @@ const LARGE = Buffer.alloc(16 * 1024 ** 2, ' ');
  * an error.
  * `Wait` replies after `release()`.
  */
-export class MemoryClient implements ClusterClient {
+export class MemoryClient implements Clusters {
   readonly calls: GrainCall[] = [];
   readonly aborted: string[] = [];
   /** Identities activated by `where`. */
@@ -82,8 +76,8 @@ export class MemoryClient implements ClusterClient {
     return name === called;
   }
 
-  kindNamed(name: string): string | undefined {
-    return name === 'Echo' ? name : undefined;
+  resolve(names: CallNames): Resolved {
+    return resolveIn(['Echo'], names);
   }
 
   members(): readonly MemberInfo[] {

@@ -5,7 +5,7 @@ import { Turns } from '../../../src/gateway/api/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig } from '../../../src/gateway/config/index.ts';
 import { HttpApi, type HttpApiOptions } from '../../../src/gateway/http-api/index.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { MemoryClient } from './memory-client.ts';
 
 /** Starts an HTTP API on a free loopback port. Its clusters are a `MemoryClient`. */
@@ -18,7 +18,7 @@ export async function startHttpApi({
 }: Partial<Omit<HttpApiOptions, 'access'>> & { readonly access?: readonly AccessConfig[] } = {}) {
   const clusters = new MemoryClient();
   const registry = new Registry();
-  const metrics = new ApiMetrics(registry, (kind) => kind === 'Echo');
+  const metrics = new CallMetrics(registry);
   const state: { report: ReadinessReport } = {
     report: { ready: true, draining: false, memberships: { dotnet: { ready: true, detail: '2 members' } } },
   };

@@ -1,19 +1,14 @@
 import { isApiErrorCode, ProtogateError } from '../../../src/common/errors.ts';
 import type { LogFields, Logger } from '../../../src/common/logger.ts';
 import { CallCapacity } from '../../../src/gateway/api/call-capacity.ts';
-import type {
-  ActivationInfo,
-  ActorCall,
-  AnyCall,
-  ClusterClient,
-  GrainCall,
-  GrainReply,
-  KindInfo,
-} from '../../../src/gateway/api/cluster-client.ts';
+import type { ActivationInfo, ActorCall, AnyCall, GrainCall, GrainReply, KindInfo } from '../../../src/gateway/api/cluster-client.ts';
+import type { CallNames, Clusters, Resolved } from '../../../src/gateway/api/clusters.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { grainCalls } from '../../../src/gateway/nats-api/grain-calls.ts';
 import { RequestBridge, type RequestBridgeOptions } from '../../../src/gateway/nats-api/request-bridge.ts';
+import { CallCounts } from '../../../src/gateway/telemetry/call-counts.ts';
 import { elapse } from '../../elapse.ts';
+import { resolveIn } from '../kinds.ts';
 
 /** The call as JSON, without its body. */
 export type Echo = Omit<GrainCall, 'body'> & Partial<Pick<ActorCall, 'actor'>> & { readonly text: string };
@@ -27,7 +22,7 @@ export type Echo = Omit<GrainCall, 'body'> & Partial<Pick<ActorCall, 'actor'>> &
  * - `Crash` rejects with a TypeError, `Throw` throws a TypeError.
  * - `Grow` returns as many bytes as the body says.
  */
-export class EchoClient implements ClusterClient {
+export class EchoClient implements Clusters {
   readonly tells: AnyCall[] = [];
   readonly calls: AnyCall[] = [];
   /** Kinds that some member hosts. */
@@ -90,8 +85,11 @@ export class EchoClient implements ClusterClient {
     return name === called;
   }
 
-  kindNamed(name: string): string | undefined {
-    return this.hosted.find(({ kind }) => kind === name || kind.endsWith(`.${name}`))?.kind;
+  resolve(names: CallNames): Resolved {
+    return resolveIn(
+      this.hosted.map(({ kind }) => kind),
+      names,
+    );
   }
 
   members(): [] {
@@ -101,6 +99,12 @@ export class EchoClient implements ClusterClient {
 
 export function capacityOf(maxCalls = 4096, maxBytes = 64 * 1024 ** 2): CallCapacity {
   return new CallCapacity({ maxCalls, maxBytes });
+}
+
+/** The calls of a bridge since its start. */
+export function countsOf({ calls: { rows, inFlight } }: RequestBridge) {
+  const { calls, errors, codes } = CallCounts.sum(rows).totals;
+  return { requests: calls + inFlight.count, errors, inFlight: inFlight.count, droppedReplies: codes.CANCELLED ?? 0 };
 }
 
 /** The bridge of `grain.>`. */
@@ -115,7 +119,6 @@ export function grainBridge({
     callOf: grainCalls('grain'),
     capacity,
     turns: new Turns(),
-    endpoint: 'grains',
     ...options,
   });
 }

@@ -7,7 +7,8 @@ import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
 import type { NatsConnection } from '../../../src/gateway/nats/client/connection.ts';
 import { actorReader } from '../../../src/gateway/nats-api/grain-calls.ts';
 import { LargeMessages } from '../../../src/gateway/nats-api/large-messages.ts';
-import { grainBridge } from './echo-client.ts';
+import { resolveIn } from '../kinds.ts';
+import { countsOf, grainBridge } from './echo-client.ts';
 
 const MB = 1024 ** 2;
 const turn = () => new Promise((resolve) => setImmediate(resolve));
@@ -149,7 +150,7 @@ describe('large messages', () => {
       },
       flush: async () => {},
     } as unknown as NatsConnection;
-    const clusters = { call: () => assert.fail(), tell: () => turn() as Promise<void>, kindNamed: () => 'shop.Order' };
+    const clusters = { call: () => assert.fail(), tell: () => turn() as Promise<void>, resolve: resolveIn.bind(undefined, ['shop.Order']) };
     const ofActors = { keyOf: actorReader('grain'), maxInFlight: 20 };
     const ofRoute = { admission: new Admission({ maxInFlight: 20, setting: 'inFlight of the route' }) };
     for (const options of [ofActors, ofRoute]) {
@@ -160,7 +161,7 @@ describe('large messages', () => {
         send({ subject: `grain.${kind}.x.Place`, data: new Uint8Array(i === 0 ? LARGE_BODY_BYTES + 1 : 1) } as Msg);
       }
       await bridge.drain();
-      const { requests, errors } = bridge.counts();
+      const { requests, errors } = countsOf(bridge);
       assert.deepEqual({ requests, errors }, { requests: 100, errors: 0 });
     }
   });

@@ -8,13 +8,15 @@ import type { GrainReply } from '../../../src/gateway/api/cluster-client.ts';
 import { NatsConnection } from '../../../src/gateway/nats/client/connection.ts';
 import type { Message } from '../../../src/gateway/nats/client/message.ts';
 import { formatSubject } from '../../../src/gateway/nats/subject.ts';
+import { kindEndpoints } from '../../../src/gateway/nats-api/endpoints.ts';
 import type { RequestBridge, RequestBridgeOptions } from '../../../src/gateway/nats-api/request-bridge.ts';
 import { MicroService } from '../../../src/gateway/nats-api/service.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
 import { GrainError } from '../../../src/member/cluster/index.ts';
-import { capacityOf, type Echo, EchoClient, grainBridge, recordingLogger } from './echo-client.ts';
+import { resolveIn } from '../kinds.ts';
+import { capacityOf, countsOf, type Echo, EchoClient, grainBridge, recordingLogger } from './echo-client.ts';
 
 const empty = new Uint8Array();
 
@@ -227,7 +229,7 @@ describe('the NATS API', () => {
     client.publish('grain.K.i.Echo', 'two');
     await eventually(() => assert.equal(clusters.tells.length, 4));
     assert.equal((await echoOf('grain.K.i.Echo')).identity, 'i');
-    assert.deepEqual(bridge.counts(), { requests: 6, errors: 3, inFlight: 0, droppedReplies: 0 });
+    assert.deepEqual(countsOf(bridge), { requests: 6, errors: 3, inFlight: 0, droppedReplies: 0 });
     assert.deepEqual(
       clusters.tells.map(({ body }) => Buffer.from(body).toString()),
       ['one', 'UNREACHABLE', '', 'two'],
@@ -238,7 +240,7 @@ describe('the NATS API', () => {
     await connection.close();
     const held: ((reply: GrainReply) => void)[] = [];
     const call = () => new Promise<GrainReply>((resolve) => held.push(resolve));
-    const heldBack = { call, tell: async () => {}, kindNamed: () => 'K' };
+    const heldBack = { call, tell: async () => {}, resolve: resolveIn.bind(undefined, ['K']) };
     bridge = await openBridge({ clusters: heldBack });
     const texts: string[] = [];
     client.subscribe('answers', { callback: (_, message) => texts.push(message.string()) });
@@ -256,17 +258,17 @@ describe('the NATS API', () => {
       // Wait until the microtasks of this reply have run. The NATS library alone would write now, but the turn of the event loop goes on.
       await new Promise<void>((resolve) => process.nextTick(resolve));
     }
-    assert.deepEqual([written.length, bridge.counts().inFlight], [0, 10]);
+    assert.deepEqual([written.length, countsOf(bridge).inFlight], [0, 10]);
     await eventually(() => assert.equal(texts.length, 10));
     assert.deepEqual(texts, ['0', '1', '2', '3', '4', '5', '6', '7', '8', '9']);
     assert.equal(written.length, 1, written.join('|'));
-    assert.equal(bridge.counts().inFlight, 0);
+    assert.equal(countsOf(bridge).inFlight, 0);
   });
 
   it('counts messages without a reply subject, and only logs their failures', async () => {
     const registry = new Registry();
     await connection.close();
-    bridge = await openBridge({ metrics: new ApiMetrics(registry, () => true), maxInFlight: 1, maxPayloadBytes: 100 });
+    bridge = await openBridge({ metrics: new CallMetrics(registry), maxInFlight: 1, maxPayloadBytes: 100 });
     const answers: string[] = [];
     const sent: [string, string][] = [
       ['grain.K.i.Echo', 'fine'],
@@ -281,11 +283,11 @@ describe('the NATS API', () => {
     client.subscribe('>', { callback: (_, { subject }) => ours.has(subject) || answers.push(subject) });
     for (const [i, [subject, body]] of sent.entries()) {
       client.publish(subject, body);
-      await eventually(() => assert.equal(bridge.counts().requests, i + 1));
-      await eventually(() => assert.equal(bridge.counts().inFlight, i < 5 ? 0 : 1));
+      await eventually(() => assert.equal(countsOf(bridge).requests, i + 1));
+      await eventually(() => assert.equal(countsOf(bridge).inFlight, i < 5 ? 0 : 1));
     }
     clusters.release();
-    await eventually(() => assert.deepEqual(bridge.counts(), { requests: 7, errors: 5, inFlight: 0, droppedReplies: 0 }));
+    await eventually(() => assert.deepEqual(countsOf(bridge), { requests: 7, errors: 5, inFlight: 0, droppedReplies: 0 }));
     assert.deepEqual([clusters.tells.length, clusters.calls.length], [4, 0]);
     await connection.flush();
     await client.flush();
@@ -302,7 +304,7 @@ describe('the NATS API', () => {
       ],
     );
     assert.match(String(lines[1]?.fields['err']), /an internal secret/);
-    const { requests, errors } = bridge.stats();
+    const { requests, errors } = countsOf(bridge);
     assert.deepEqual([requests, errors], [7, 5]);
     const text = await registry.metrics();
     for (const [code, count] of Object.entries({ OK: 2, DENIED: 1, INTERNAL: 1, BAD_REQUEST: 1, TOO_LARGE: 1, SHED: 1 })) {
@@ -346,12 +348,12 @@ describe('the NATS API', () => {
     const registry = new Registry();
     clusters.hosted = ['shop.Order', 'shop.Stock'].map((kind) => ({ kind, membership: 'm', members: [], offeredIn: [], methods: [] }));
     await connection.close();
-    bridge = await openBridge({ metrics: new ApiMetrics(registry, (kind) => clusters.kindNamed(kind) !== undefined), now: () => 0 });
+    bridge = await openBridge({ metrics: new CallMetrics(registry), now: () => 0 });
     await ask('grain.Order.a.Fail', 'BAD_REQUEST|known to the caller');
     client.publish('grain.Order.a.Fail', 'BAD_REQUEST|unknown field');
     client.publish('grain.Stock.a.Fail', 'BAD_REQUEST|unknown field');
     client.publish('grain.Stock.b.Fail', 'BAD_REQUEST|unknown field');
-    await eventually(() => assert.equal(bridge.counts().errors, 4));
+    await eventually(() => assert.equal(countsOf(bridge).errors, 4));
     assert.deepEqual(
       logger.lines.filter(({ level }) => level === 'warn').map(({ fields, message }) => `${fields['subject']}: ${message}`),
       [
@@ -384,7 +386,7 @@ describe('the NATS API', () => {
     const hold = (i: number, bytes: number) => ask(`grain.K.${i}.Hold`, '', { 'X-A': 'x'.repeat(bytes) });
     assert.match(errorOf(await hold(0, 10_000), 'TOO_LARGE'), /the limit is 10000/);
     const replies = Array.from({ length: 20 }, (_, i) => hold(i, 9000));
-    await eventually(() => bridge.counts().errors > 5);
+    await eventually(() => countsOf(bridge).errors > 5);
     assert.ok(clusters.calls.length < 12);
     clusters.release();
     await Promise.all(replies);
@@ -406,7 +408,7 @@ describe('the NATS API', () => {
     bridge = await openBridge({ maxInFlight: 10 });
     clusters.hosted = [{ kind: 'shop.Order', membership: 'm', members: [], offeredIn: [], methods: [] }];
     const held = Array.from({ length: 8 }, (_, i) => ask(`grain.Order.${i}.Hold`));
-    await eventually(() => assert.equal(bridge.counts().inFlight, 8));
+    await eventually(() => assert.equal(countsOf(bridge).inFlight, 8));
     assert.match(errorOf(await ask('grain.shop%2EOrder.x.Echo'), 'SHED'), /8 of them for shop\.Order/);
     assert.equal((await echoOf('grain.Cart.x.Echo')).kind, 'Cart');
     clusters.release();
@@ -424,7 +426,7 @@ describe('the NATS API', () => {
       answers.map(({ text, identity }) => `${identity} ${text}`),
       texts.map((text, i) => `id-${i} ${text}`),
     );
-    assert.deepEqual(bridge.counts(), { requests: 1000, errors: 0, inFlight: 0, droppedReplies: 0 });
+    assert.deepEqual(countsOf(bridge), { requests: 1000, errors: 0, inFlight: 0, droppedReplies: 0 });
   });
 
   it('shares the requests among the bridges of one queue group, with one reply each', async () => {
@@ -437,34 +439,35 @@ describe('the NATS API', () => {
     const last = await ask('grain.K.i.Echo');
     assert.ok(last);
     assert.equal(answers, 500);
-    assert.equal(bridge.counts().requests + second.counts().requests, 501);
-    assert.ok(bridge.counts().requests > 0 && second.counts().requests > 0);
+    assert.equal(countsOf(bridge).requests + countsOf(second).requests, 501);
+    assert.ok(countsOf(bridge).requests > 0 && countsOf(second).requests > 0);
   });
 
   it('drains: accepts no new requests, and replies to those in flight', async () => {
     const slow = Array.from({ length: 5 }, () => ask('grain.K.i.Wait', '400'));
-    await eventually(() => assert.equal(bridge.counts().inFlight, 5));
+    await eventually(() => assert.equal(countsOf(bridge).inFlight, 5));
     const drained = bridge.drain();
     assert.deepEqual(bridge.status(), { ready: false, detail: 'draining, 5 calls in flight' });
     await eventually(() => assert.rejects(ask('grain.K.i.Echo'), { code: '503' }));
     await drained;
-    assert.equal(bridge.counts().inFlight, 0);
+    assert.equal(countsOf(bridge).inFlight, 0);
     await connection.close();
     for (const answer of await Promise.all(slow)) assert.equal(answer.json<Echo>().text, '400');
   });
 
   it('stops waiting in drain when the signal is aborted', async () => {
     const slow = ask('grain.K.i.Wait', '600');
-    await eventually(() => assert.equal(bridge.counts().inFlight, 1));
+    await eventually(() => assert.equal(countsOf(bridge).inFlight, 1));
     await bridge.drain(AbortSignal.timeout(50));
-    assert.equal(bridge.counts().inFlight, 1);
+    assert.equal(countsOf(bridge).inFlight, 1);
     assert.equal((await slow).json<Echo>().text, '600');
   });
 
   it('measures calls by kind and outcome', async () => {
+    clusters.hosted = [{ kind: 'K', membership: 'm', members: [], offeredIn: [], methods: [] }];
     const registry = new Registry();
     await connection.close();
-    bridge = await openBridge({ metrics: new ApiMetrics(registry, (kind) => kind === 'K') });
+    bridge = await openBridge({ metrics: new CallMetrics(registry) });
     await echoOf('grain.K.i.Echo');
     await ask('grain.K.i.Fail', 'DENIED');
     await ask('grain.Other.i.Echo');
@@ -482,7 +485,7 @@ describe('the NATS API', () => {
   });
 
   it('shows the calls to viewers, also those that cannot be read', async () => {
-    const metrics = new ApiMetrics(new Registry(), () => true);
+    const metrics = new CallMetrics(new Registry());
     await connection.close();
     bridge = await openBridge({ metrics });
     await ask('grain.K.unseen.Echo');
@@ -500,7 +503,13 @@ describe('the NATS API', () => {
   });
 
   it('appears as the micro service protogate, with correct statistics', async () => {
-    const service = new MicroService({ connection, id: 'one', version: '1.2.3', description: 'd', endpoints: () => [bridge.stats()] });
+    const service = new MicroService({
+      connection,
+      id: 'one',
+      version: '1.2.3',
+      description: 'd',
+      endpoints: () => kindEndpoints([], bridge.calls, 'grain', 'protogate'),
+    });
     await connection.flush();
     // A timer can fire a little early.
     await echoOf('grain.K.i.Wait', '210');
@@ -547,7 +556,7 @@ test('a client that sends more calls than the gateway can read gets SHED for the
     flush: async () => {},
   } as unknown as NatsConnection;
   const [logger, registry] = [recordingLogger(), new Registry()];
-  const metrics = new ApiMetrics(registry, (kind) => kind === 'Echo');
+  const metrics = new CallMetrics(registry);
   const bridge = grainBridge({ connection, clusters: new EchoClient(), logger, metrics, maxInFlight: 100_000 });
   bridge.start();
   for (let i = 0; i < 10_000; i++) receive({ subject: 'grain.Echo.a.Say', reply: '_INBOX.a', data: empty });

@@ -10,7 +10,7 @@ import { RequestBridge } from '../../../src/gateway/nats-api/request-bridge.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
-import { capacityOf, type Echo, EchoClient, recordingLogger } from './echo-client.ts';
+import { capacityOf, countsOf, type Echo, EchoClient, recordingLogger } from './echo-client.ts';
 
 describe('routes over NATS', () => {
   let server: NatsServer;
@@ -47,8 +47,7 @@ describe('routes over NATS', () => {
       capacity: capacityOf(),
       admission: new Admission({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate && { rate }) }),
       turns: new Turns(),
-      endpoint: 'route',
-      admit: (call, { subject }) => access.admitNats(subject, call),
+      admit: access.admitNats.bind(access),
       logger: recordingLogger(),
     });
     bridge.start();
@@ -118,8 +117,8 @@ describe('routes over NATS', () => {
     for (const body of ['', '{', '{}', '{"id":{}}', '{"id":[1.5]}', '{"id":""}'])
       assert.equal(codeOf(await ask('orders.place', body)), 'BAD_REQUEST', body);
     assert.equal((await ask('orders.place', '{"id":5}')).json<Echo>().identity, '5');
-    const { requests, errors } = bridge.stats();
-    assert.deepEqual([requests, errors, bridge.counts().inFlight], [7, 6, 0]);
+    const { requests, errors } = countsOf(bridge);
+    assert.deepEqual([requests, errors, countsOf(bridge).inFlight], [7, 6, 0]);
   });
 
   it('reject messages above their rate', async () => {

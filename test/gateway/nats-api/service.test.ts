@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { KindInfo } from '../../../src/gateway/api/cluster-client.ts';
 import type { Message, NatsConnection } from '../../../src/gateway/nats/index.ts';
-import { KindEndpoints } from '../../../src/gateway/nats-api/endpoint-counters.ts';
+import { kindEndpoints } from '../../../src/gateway/nats-api/endpoints.ts';
 import { MicroService } from '../../../src/gateway/nats-api/service.ts';
+import { CallTable } from '../../../src/gateway/telemetry/call-table.ts';
+import { resolveIn } from '../kinds.ts';
 
 const hosted = (kind: string, membership: string): KindInfo => ({ kind, membership, members: [], offeredIn: [], methods: [] });
 
@@ -37,11 +39,12 @@ it('many requests for statistics in a short time cost as much as one', () => {
 
 it('the statistics of many kinds list the clusters of each kind, and do not reset its counters', () => {
   const infos = Array.from({ length: 3000 }, (_, i) => [hosted(`K${i}`, 'a'), hosted(`K${i}`, 'b')]).flat();
-  const endpoints = new KindEndpoints({ kinds: () => infos });
-  endpoints.countersOf('K5').add(10, 'OK', undefined);
+  const table = new CallTable({ door: 'nats' });
+  const call = { kind: 'K5', method: 'Get' };
+  table.rowOf(call, resolveIn(['K5'], call)).counts.add({ code: 'OK' }, 10);
   for (let i = 0; i < 2; i++) {
-    const stats = endpoints.stats('grain', 'q');
-    assert.equal(stats.length, 3000);
+    const stats = kindEndpoints(infos, table, 'grain', 'q');
+    assert.deepEqual([stats.length, stats.at(-1)?.name, stats.at(-1)?.requests], [3001, 'grains', 0]);
     assert.deepEqual([stats[5]?.name, stats[5]?.requests, stats[5]?.metadata['memberships']], ['K5', 1, 'a, b']);
   }
 });

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/common/logger.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
 import type { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
-import { ApiMetrics } from '../../../src/gateway/telemetry/metrics.ts';
+import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { run } from '../../cli/run.ts';
 import { MemoryClient } from '../http-api/memory-client.ts';
@@ -225,7 +225,7 @@ describe('dead letters', () => {
           maxInFlightBytes: 1000,
         },
         ...{
-          metrics: new ApiMetrics(registry, () => true),
+          metrics: new CallMetrics(registry),
           access: { restricts: false, admitHttp() {} },
           turns: new Turns(),
           logger: silentLogger,

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type NatsConnection as Client, connect, headers, type JetStreamClient, type JetStreamManager } from 'nats';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type { ClusterClient, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
+import type { CallNames, Clusters } from '../../../src/gateway/api/clusters.ts';
 import { Turns } from '../../../src/gateway/api/turns.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
@@ -10,12 +11,14 @@ import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.
 import { StreamIngestion, type StreamIngestionOptions } from '../../../src/gateway/streams/stream-ingestion.ts';
 import { NatsServer } from '../../../src/kit/testkit/nats-server.ts';
 import { Lease } from '../../../src/member/state/index.ts';
+import { resolveIn } from '../kinds.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
 
 export type Behaviour = (call: GrainCall, text: string) => Promise<void> | void;
 
 /** Replaces the clusters in tests: records the calls, and `behave` decides the result. */
-export class StreamClient implements Pick<ClusterClient, 'call'> {
+export class StreamClient implements Pick<Clusters, 'resolve' | 'call'> {
+  readonly resolve = (names: CallNames) => resolveIn([], names);
   readonly calls: { readonly identity: string; readonly text: string; readonly id: string }[] = [];
   behave: Behaviour;
   inFlight = 0;

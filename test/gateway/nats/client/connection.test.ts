@@ -10,10 +10,11 @@ import { type NatsConnection as Client, connect, nkeys } from 'nats';
 import { PublishWindow } from '../../../../src/gateway/hosting/publish-window.ts';
 import { NatsConnection, type NatsConnectionOptions } from '../../../../src/gateway/nats/client/connection.ts';
 import { parseServers } from '../../../../src/gateway/nats/client/dial-options.ts';
+import { kindEndpoints } from '../../../../src/gateway/nats-api/endpoints.ts';
 import { MicroService } from '../../../../src/gateway/nats-api/service.ts';
 import { eventually } from '../../../../src/kit/testkit/eventually.ts';
 import { NatsServer } from '../../../../src/kit/testkit/nats-server.ts';
-import { type Echo, EchoClient, grainBridge, recordingLogger } from '../../nats-api/echo-client.ts';
+import { countsOf, type Echo, EchoClient, grainBridge, recordingLogger } from '../../nats-api/echo-client.ts';
 
 const FAST = { maxBackoffMs: 200 };
 
@@ -52,7 +53,7 @@ describe('the connection to NATS', () => {
             const texts: string[] = [];
             client.subscribe(reply, { callback: (_, message) => void texts.push(message.json<Echo>().text) });
             for (let i = 0; i < count; i++) client.publish('grain.K.i.Hold', reply, { reply });
-            await eventually(() => assert.equal(bridge.counts().inFlight, count));
+            await eventually(() => assert.equal(countsOf(bridge).inFlight, count));
             return texts;
           };
           await hold('due.while.down', 20);
@@ -60,8 +61,8 @@ describe('the connection to NATS', () => {
           await eventually(() => assert.equal(bridge.status().ready, false));
           assert.match(bridge.status().detail, /^not connected to 127/);
           clusters.release();
-          await eventually(() => assert.equal(bridge.counts().inFlight, 0));
-          assert.equal(bridge.counts().droppedReplies, 20 * round);
+          await eventually(() => assert.equal(countsOf(bridge).inFlight, 0));
+          assert.equal(countsOf(bridge).droppedReplies, 20 * round);
           await server.restart();
           await eventually(() => assert.equal(bridge.status().ready, true));
           await eventually(async () => assert.equal((await client.request('grain.K.i.Echo', 'again')).json<Echo>().text, 'again'));
@@ -75,7 +76,7 @@ describe('the connection to NATS', () => {
           await eventually(() => client.flush());
           clusters.release();
           await eventually(() => assert.equal(late.length, 5));
-          assert.equal(bridge.counts().droppedReplies, 20 * round);
+          assert.equal(countsOf(bridge).droppedReplies, 20 * round);
         }
         assert.deepEqual(changes, [true, false, true, false, true, false, true, false, true]);
         assert.equal(connection.reconnects, 4);
@@ -348,7 +349,12 @@ describe('authentication with NATS', () => {
         await connection.ready();
         const bridge = grainBridge({ connection, clusters: new EchoClient(), logger });
         bridge.start();
-        const service = new MicroService({ connection, id: 'one', version: '1.2.3', endpoints: () => [bridge.stats()] });
+        const service = new MicroService({
+          connection,
+          id: 'one',
+          version: '1.2.3',
+          endpoints: () => kindEndpoints([], bridge.calls, 'grain', 'protogate'),
+        });
         await connection.flush();
         const client = await connect({ servers: server.url, user: 'caller', pass: 'p' });
         for (let i = 0; i < 3; i++) assert.equal((await client.request('grain.K.i.Echo', `${i}`)).json<Echo>().text, `${i}`);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
+import { UnhostedKinds } from '../../../src/gateway/clusters/unhosted-kinds.ts';
 import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
-import { UnhostedKinds } from '../../../src/gateway/hosting/unhosted-kinds.ts';
 import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { csharp, go } from '../../../src/member/dialects/index.ts';
-import { hosting } from '../kinds.ts';
+import { catalogOf, hosting } from '../kinds.ts';
 
 /** By default, the members of `dotnet` host shop.Order. Those of `go` host Stock. The schemas define shop.Bill. */
 function unhosted(part: object, { joined = true, incomplete = false, dotnet = ['shop.Order'] } = {}): readonly string[] {
@@ -16,7 +16,7 @@ function unhosted(part: object, { joined = true, incomplete = false, dotnet = ['
   const findService = (kind: string) => (kind === 'Bill' ? { name: 'shop.Bill' } : undefined);
   const schemas = { current: { findService }, incomplete } as unknown as LiveSchemas;
   const config = { access: [], routes: [], streams: [], federation: [], ...part } as unknown as GatewayConfig;
-  const kinds = new UnhostedKinds(config, memberships, schemas);
+  const kinds = new UnhostedKinds(config, catalogOf(memberships, schemas), schemas);
   const problems = memberships.filter(({ cluster }) => cluster.joined).flatMap((membership) => kinds.in(membership));
   return [...new Set(problems.map(({ message }) => message))];
 }
@@ -37,7 +37,7 @@ it('the descriptions are computed only if the members have changed, because heal
   const membership = hosting('dotnet', ['Order']) as unknown as Membership;
   const schemas = { current: { findService: () => undefined }, incomplete: false } as unknown as LiveSchemas;
   const config = { access: [{ kinds: ['Odrer'] }], routes: [], streams: [], federation: [] } as unknown as GatewayConfig;
-  const kinds = new UnhostedKinds(config, [membership], schemas);
+  const kinds = new UnhostedKinds(config, catalogOf([membership], schemas), schemas);
   const first = kinds.in(membership);
   assert.equal(kinds.in(membership), first);
   Object.assign(membership, { kinds: hosting('dotnet', ['Odrer']).kinds });

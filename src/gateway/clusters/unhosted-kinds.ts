@@ -1,11 +1,10 @@
 import { type Problem, prefixed, withRemedy } from '../../common/problem.ts';
 import { keyOf } from '../checks/federation.ts';
 import { constantOf } from '../checks/route-schemas.ts';
-import { kindsNamed, unhostedHint } from '../clusters/kind-names.ts';
-import type { Membership } from '../clusters/membership.ts';
 import type { GatewayConfig } from '../config/index.ts';
-import { HomeKind } from '../federation/home-kind.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import type { KindCatalog } from './kind-catalog.ts';
+import type { Membership } from './membership.ts';
 
 /** A kind that the configuration names. */
 interface NamedKind {
@@ -26,22 +25,22 @@ type KindUsers = Pick<GatewayConfig, 'access' | 'federation' | 'routes' | 'strea
  */
 export class UnhostedKinds {
   readonly #named: readonly NamedKind[];
-  readonly #memberships: readonly Membership[];
+  readonly #catalog: KindCatalog;
   readonly #schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
   /** What the descriptions depend on. They are kept until it changes, because `/readyz` and `/metrics` read them. */
   #state: readonly unknown[] = [];
   readonly #descriptions = new Map<string, readonly Problem[]>();
 
-  constructor(config: KindUsers, memberships: readonly Membership[], schemas: Pick<LiveSchemas, 'current' | 'incomplete'>) {
+  constructor(config: KindUsers, catalog: KindCatalog, schemas: Pick<LiveSchemas, 'current' | 'incomplete'>) {
     this.#named = [...kindsIn(config)];
-    this.#memberships = memberships;
+    this.#catalog = catalog;
     this.#schemas = schemas;
   }
 
   /** Describes the kinds that members of this membership should host. Call it only while this process has joined. */
   in({ name }: Membership): readonly Problem[] {
     const { current, incomplete } = this.#schemas;
-    const state = [current, incomplete, ...this.#memberships.flatMap(({ kinds, cluster }) => [kinds, cluster.joined])];
+    const state = [current, incomplete, ...this.#catalog.memberships.flatMap(({ kinds, cluster }) => [kinds, cluster.joined])];
     if (state.some((value, index) => value !== this.#state[index])) this.#descriptions.clear();
     this.#state = state;
     const descriptions = this.#descriptions.get(name) ?? this.#describe(name);
@@ -60,34 +59,26 @@ export class UnhostedKinds {
   /** Describes one kind that no member hosts. */
   describeKind(named: NamedKind): Problem {
     const { kind, key } = named;
-    const meanings = this.#kindsNamed(named);
+    const meanings = this.#catalog.named(named.kind, named.membership);
     if (meanings.length < 2) return prefixed(`no member hosts ${kind} (${key})`, this.#hint(named));
     return withRemedy(`${kind} (${key}) can mean ${meanings.map((hosted) => hosted.kind).join(' or ')}`, 'use the full name');
   }
 
   /** Whether neither a member nor a schema has the kind. False while this is not known. */
   #isUnknown(named: NamedKind): boolean {
-    if (this.#schemas.incomplete || this.#candidates(named).some(({ cluster }) => !cluster.joined)) return false;
-    return this.#schemas.current.findService(named.kind) === undefined && this.#kindsNamed(named).length === 0;
+    if (this.#schemas.incomplete || this.#catalog.candidates(named.membership).some(({ cluster }) => !cluster.joined)) return false;
+    return this.#schemas.current.findService(named.kind) === undefined && this.#catalog.named(named.kind, named.membership).length === 0;
   }
 
-  #kindsNamed(named: NamedKind) {
-    return kindsNamed(named.kind, this.#candidates(named), this.#schemas);
-  }
-
-  /** The memberships whose members can host the kind. */
-  #candidates({ membership }: NamedKind): readonly Membership[] {
-    return this.#memberships.filter(({ name }) => (membership ?? name) === name);
-  }
-
-  #hosts(membership: string, { kind }: NamedKind): boolean {
-    return new HomeKind(() => this.#memberships.find(({ name }) => name === membership)!, kind, this.#schemas).fullName !== undefined;
+  #hosts(name: string, { kind }: NamedKind): boolean {
+    const membership = this.#catalog.membership(name);
+    return membership.cluster.joined && this.#catalog.offeredKind(kind, membership) !== undefined;
   }
 
   #hint(named: NamedKind): Problem {
     const host = named.to?.find((membership) => this.#hosts(membership, named));
     if (host !== undefined) return withRemedy(`, but members of ${host} do`, 'exchange `from` and `to`');
-    return unhostedHint(named.kind, this.#candidates(named));
+    return this.#catalog.hint(named.kind, named.membership);
   }
 }
 

@@ -1,0 +1,240 @@
+import { ProtogateError } from '../../common/errors.ts';
+import { didYouMean } from '../../common/nearest.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
+import { addressOf, type Member } from '../../member/cluster/index.ts';
+import type { KindDescription, KindInfo, MemberInfo } from '../api/cluster-client.ts';
+import type { CallNames, Resolved } from '../api/clusters.ts';
+import { escapeToken } from '../nats/subject.ts';
+import { nearestKind } from '../schemas/kind-problem.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import { shortNameOf } from '../schemas/schema-source.ts';
+import { exampleOf } from '../transcode/example.ts';
+import { KindDirectory } from './kind-directory.ts';
+import type { KindOffer } from './kind-source.ts';
+import { homeClusterOf } from './markers.ts';
+import { type Membership, notJoined } from './membership.ts';
+
+/** Minimum time between two hints about the names of kinds, in ms. */
+const HINT_INTERVAL_MS = 100;
+
+type Schemas = Pick<LiveSchemas, 'current'>;
+
+/** A kind that members host. */
+export interface HostedKind {
+  readonly membership: Membership;
+  /** The full name. */
+  readonly kind: string;
+}
+
+/**
+ * The member lists allow several meanings for the name of a kind. Members can change this at any time, so it is not an error of the caller, and
+ * a message in a stream waits.
+ */
+export class AmbiguousKind extends ProtogateError {
+  constructor(summary: string, remedy: string) {
+    super('UNREACHABLE', summary, { remedy });
+  }
+}
+
+/**
+ * The kinds of all clusters. It alone decides what the name of a kind means: in calls, access rules, limits, metrics and `federation`.
+ *
+ * 1. A kind with exactly this name comes first, in all clusters.
+ * 2. If the schemas define one service with this short name, the name means the kind of this service. So no member can get its calls by hosting
+ *    a kind with the same short name.
+ * 3. Otherwise, the name can mean every kind with this short name.
+ */
+export class KindCatalog {
+  readonly memberships: readonly Membership[];
+  readonly #schemas: Schemas;
+  #nextHintMs = 0;
+
+  constructor(memberships: readonly Membership[], schemas: Schemas) {
+    this.memberships = memberships;
+    this.#schemas = schemas;
+  }
+
+  /** @param name can be undefined if there is only one membership @throws ProtogateError BAD_REQUEST */
+  membership(name: string | undefined): Membership {
+    for (const membership of this.memberships) if (name === undefined || membership.name === name) return membership;
+    const known = this.memberships.map((each) => each.name).join(', ');
+    throw new ProtogateError('BAD_REQUEST', `unknown membership ${name}; known memberships: ${known}`);
+  }
+
+  /** The memberships that a call can reach. @param only name of a membership. Undefined: all */
+  candidates(only: string | undefined): readonly Membership[] {
+    return only === undefined ? this.memberships : this.memberships.filter(({ name }) => name === only);
+  }
+
+  /** Returns all hosted kinds that a name can mean. */
+  named(name: string, only?: string): readonly HostedKind[] {
+    const candidates = this.candidates(only);
+    const found: HostedKind[] = [];
+    for (const membership of candidates) if (membership.kinds.hosts(name)) found.push({ membership, kind: name });
+    if (found.length > 0) return found;
+    for (const membership of candidates) {
+      for (const kind of membership.kinds.withShortName(name)) if (canMean(name, kind, this.#schemas)) found.push({ membership, kind });
+    }
+    return found;
+  }
+
+  /** Returns the only kind that a name can mean. Undefined if no member hosts one. @throws AmbiguousKind */
+  find(name: string, only?: string): HostedKind | undefined {
+    const found = this.named(name, only);
+    const [first] = found;
+    if (first === undefined || found.length === 1) return first;
+    if (found.every(({ kind }) => kind === first.kind)) {
+      const hosts = found.map(({ membership }) => membership.name).join(' and ');
+      throw new AmbiguousKind(`kind ${name} is hosted in ${hosts}`, 'choose one with the header Grain-Membership');
+    }
+    const kinds = found.map(({ membership, kind }) => `${kind} (${membership.name})`).join(' or ');
+    throw new AmbiguousKind(`${name} can mean ${kinds}`, 'use the full name of the kind');
+  }
+
+  /** Like `find`, for a kind that can be called now. @throws NotJoined, AmbiguousKind, NO_SUCH_KIND, BAD_REQUEST */
+  locate(name: string, only: string | undefined): HostedKind {
+    const candidates = only === undefined ? this.memberships : [this.membership(only)];
+    const found = this.find(name, only);
+    if (found?.membership.cluster.joined === true) return found;
+    const missing = (found === undefined ? candidates : [found.membership]).filter(({ cluster }) => !cluster.joined);
+    throw missing.length > 0 ? notJoined(...missing) : this.#noSuchKind(name, only);
+  }
+
+  /** Returns what the names in a call mean. `locate` tells why they mean nothing. */
+  resolve({ kind: name, method, membership: only }: CallNames): Resolved {
+    if (name === undefined) {
+      const candidates = this.candidates(only);
+      return { isKnown: false, kind: undefined, membership: candidates.length === 1 ? candidates[0]?.name : undefined, method: undefined };
+    }
+    const found = this.named(name, only);
+    const first = found[0];
+    const kind = found.length === 1 || found.every((other) => other.kind === first?.kind) ? first?.kind : undefined;
+    const service = kind === undefined || method === undefined || method === '-' ? undefined : this.#schemas.current.findService(kind);
+    return {
+      isKnown: first !== undefined,
+      kind,
+      membership: found.length === 1 ? first?.membership.name : undefined,
+      method: service?.methods.find((known) => known.name === method),
+    };
+  }
+
+  /**
+   * Returns the full name of a kind of `federation` in its home cluster. Undefined if no member hosts the kind, or if the name is ambiguous.
+   * An entry can also name the service of a kind that Go and Kotlin programs host without its package.
+   */
+  offeredKind(name: string, home: Membership): string | undefined {
+    const found = this.named(name, home.name);
+    if (found.length > 0) return found.length === 1 ? found[0]?.kind : undefined;
+    const generated = home.dialect.grain.kindNameOf(this.#schemas.current.findService(name)?.name ?? name);
+    return home.kinds.hosts(generated) ? generated : undefined;
+  }
+
+  /**
+   * Whether the name in an access rule means the called kind. Undefined while this is not known: a name without a package can mean another kind
+   * as soon as the member lists change. All memberships count. If a caller could choose one, it could choose the meaning of the rule.
+   * @param called the name that the caller used
+   */
+  ruleMeans(name: string, called: string, { kind: hosted }: Pick<Resolved, 'kind'>): boolean | undefined {
+    // The list could give the called name another meaning.
+    if (hosted === undefined && this.memberships.some(({ kinds }) => kinds === KindDirectory.unknown)) return undefined;
+    const kind = hosted ?? called;
+    if (name === kind) return true;
+    const isShort = name === shortNameOf(kind) || (hosted === undefined && called === shortNameOf(name));
+    if (!isShort) return false;
+    const service = this.#schemas.current.findService(shortNameOf(name))?.name;
+    if (service !== undefined && service !== name) return service === kind;
+    const sameName = new Set(this.memberships.flatMap(({ kinds }) => kinds.withShortName(name)));
+    return hosted !== undefined && sameName.size === 1 ? true : undefined;
+  }
+
+  /** The end of an error message about a kind that no member hosts. Can be empty. */
+  hint(name: string, only?: string): Problem {
+    const candidates = this.candidates(only);
+    const unknown = candidates.find(({ lacksKinds }) => lacksKinds);
+    if (unknown !== undefined)
+      return withRemedy(`; the static member list of ${unknown.name} contains no kinds`, 'write { address, kinds } for each member');
+    const hosted = candidates.flatMap(({ kinds }) => kinds.kinds);
+    return { message: didYouMean(nearestKind(name, hosted)) };
+  }
+
+  kinds(): readonly KindInfo[] {
+    const offers = this.#offers();
+    return this.memberships.flatMap((membership) => membership.kinds.kinds.map((kind) => this.#infoOf({ membership, kind }, offers)));
+  }
+
+  /** Returns the kinds that a name can mean, and how to call them. @throws ProtogateError NO_SUCH_KIND */
+  describe(name: string, natsPrefix: string | undefined): readonly KindDescription[] {
+    const found = this.named(name);
+    if (found.length === 0) throw this.#noSuchKind(name, undefined);
+    const offers = this.#offers();
+    return found.map((hosted) => {
+      const info = this.#infoOf(hosted, offers);
+      const methods = info.methods.map((method) => ({ ...method, example: exampleOf(this.#schemas.current.message(method.input)!) }));
+      return { ...info, ...(natsPrefix !== undefined && { subject: `${natsPrefix}.${escapeToken(info.kind)}` }), methods };
+    });
+  }
+
+  members(): readonly MemberInfo[] {
+    return this.memberships.flatMap(({ name, dialect, clusterName, cluster }) =>
+      cluster.members.map((member) => ({
+        membership: name,
+        dialect: dialect.name,
+        cluster: clusterName,
+        id: member.id,
+        address: addressOf(member),
+        kinds: member.kinds.filter((kind) => !kind.startsWith('$') && !isForwarded(kind, member)),
+        offeredKinds: member.kinds.filter((kind) => isForwarded(kind, member)),
+        self: member.id === cluster.memberId,
+      })),
+    );
+  }
+
+  #offers(): readonly KindOffer[] {
+    return this.memberships.flatMap((membership) => membership.sources.all.flatMap((source) => source.offersIn?.(membership) ?? []));
+  }
+
+  #infoOf({ membership, kind }: HostedKind, allOffers: readonly KindOffer[]): KindInfo {
+    const service = this.#schemas.current.findService(kind);
+    const offers = allOffers.filter(({ home, isAvailable }) => home.membership === membership && home.fullName === kind && isAvailable());
+    return {
+      kind,
+      membership: membership.name,
+      members: membership.kinds.hostsOf(kind),
+      offeredIn: offers.map((offer) => offer.membership),
+      ...(offers.length > 0 && { offeredAs: Object.fromEntries(offers.map((offer) => [offer.membership, offer.name])) }),
+      ...(service !== undefined && { service: service.name }),
+      methods: service?.methods ?? [],
+    };
+  }
+
+  #noSuchKind(name: string, only: string | undefined): ProtogateError {
+    const offer = this.#offers().find((each) => each.name === name && each.home.fullName !== undefined);
+    if (offer !== undefined) {
+      const { fullName, membership } = offer.home;
+      const remedy = `call ${fullName} with the header Grain-Membership: ${membership.name}`;
+      return new ProtogateError('NO_SUCH_KIND', `${name} is the name of ${fullName} only for members of ${offer.membership}`, { remedy });
+    }
+    const forwarding = this.candidates(only).find(({ kinds }) => kinds.isForwarded(name));
+    const detail =
+      forwarding === undefined ? this.#rareHint(name, only) : ` (gateways forward it from ${forwarding.name} to another cluster)`;
+    return new ProtogateError('NO_SUCH_KIND', `no member hosts the kind ${name}${detail}`);
+  }
+
+  /** Callers can send any number of wrong names, and comparing them with many kinds takes milliseconds. So most of these calls get no hint. */
+  #rareHint(name: string, only: string | undefined): string {
+    const now = performance.now();
+    if (now < this.#nextHintMs) return '';
+    this.#nextHintMs = now + HINT_INTERVAL_MS;
+    return this.hint(name, only).message;
+  }
+}
+
+/** Rules 2 and 3 of `KindCatalog` for one kind, which need not be hosted yet. @param kind full name */
+export function canMean(name: string, kind: string, schemas: Schemas): boolean {
+  return name === kind || (name === shortNameOf(kind) && (schemas.current.findService(name)?.name ?? kind) === kind);
+}
+
+/** Whether a member, which is a gateway, forwards calls of the kind to another cluster. */
+function isForwarded(kind: string, { kinds }: Member): boolean {
+  return homeClusterOf(kind, kinds) !== undefined;
+}

@@ -1,0 +1,45 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RECOVERY_MS } from '../api/readiness.ts';
+import type { KindSource, Need } from './kind-source.ts';
+
+/** Something that becomes available in the background. */
+interface Part {
+  ready(): Promise<unknown>;
+  /** Resolves when an attempt has failed. */
+  readonly failure: Promise<void>;
+}
+
+/** All sources of a gateway, and which of their needs are met. */
+export class KindSources {
+  readonly all: readonly KindSource[];
+  /** Empty until `prepare`. So the first cluster object has all kinds, and is used if nothing fails. */
+  readonly #missing = new Set<Need>();
+
+  constructor(all: readonly KindSource[]) {
+    this.all = all;
+  }
+
+  /** Whether the needs of a source are met. */
+  hasNeeds({ needs = [] }: KindSource): boolean {
+    return !needs.some((need) => this.#missing.has(need));
+  }
+
+  /**
+   * Resolves when all needs are met, or RECOVERY_MS after a part has failed. Rejects if the gateway is closed before.
+   * @param onChange called each time a need is met, also after this method has resolved
+   */
+  async prepare(parts: Readonly<Record<Need, Part | undefined>>, onChange: () => void): Promise<void> {
+    const needs = [...new Set(this.all.flatMap(({ needs = [] }) => needs))];
+    const met = needs.map(async (need) => {
+      this.#missing.add(need);
+      // A part that is not configured never becomes available.
+      if (parts[need] === undefined) return;
+      await parts[need].ready();
+      this.#missing.delete(need);
+      onChange();
+    });
+    // The schemas of a bucket need NATS, so the failure of any part ends the wait.
+    const failed = Promise.race(Object.values(parts).flatMap((part) => part?.failure ?? []));
+    await Promise.race([Promise.all(met), failed.then(() => sleep(RECOVERY_MS, undefined, { ref: false }))]);
+  }
+}
