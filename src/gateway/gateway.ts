@@ -5,7 +5,7 @@ import { RecentProblems } from '../common/recent-problems.ts';
 import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
 import type { PartStatus, ReadinessReport } from './api/readiness.ts';
-import { Turns } from './api/turns.ts';
+import { Turns } from './calls/turns.ts';
 import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
 import { GrainCaller } from './clusters/grain-caller.ts';

@@ -1,5 +1,5 @@
 import type { CallNames, Resolved } from '../../src/gateway/api/clusters.ts';
-import { Turns } from '../../src/gateway/api/turns.ts';
+import { Turns } from '../../src/gateway/calls/turns.ts';
 import { GrainCaller } from '../../src/gateway/clusters/grain-caller.ts';
 import { KindCatalog } from '../../src/gateway/clusters/kind-catalog.ts';
 import { KindDirectory } from '../../src/gateway/clusters/kind-directory.ts';

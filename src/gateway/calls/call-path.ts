@@ -1,6 +1,4 @@
 import { apiErrorOf } from '../../common/errors.ts';
-import type { Admission } from '../api/admission.ts';
-import type { CallCapacity, CallTarget, Permit } from '../api/call-capacity.ts';
 import type { CallNames, Clusters, Resolved } from '../api/clusters.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import type { CallMetrics } from '../telemetry/call-metrics.ts';
@@ -8,6 +6,8 @@ import type { CallOrigin, CallTable } from '../telemetry/call-table.ts';
 import type { ShownCall } from '../telemetry/call-tap.ts';
 import { ObservedCall } from '../telemetry/observed-call.ts';
 import type { TracedCall } from '../telemetry/tracing.ts';
+import type { Admission } from './admission.ts';
+import type { CallCapacity, CallTarget, Permit } from './call-capacity.ts';
 
 /** The outcome of a call that has succeeded. */
 export const OK: Outcome = { code: 'OK' };

@@ -22,7 +22,7 @@ import type {
 } from '../api/cluster-client.ts';
 import type { CallNames, Clusters, Resolved } from '../api/clusters.ts';
 import { checkNameLengths } from '../api/name-length.ts';
-import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';

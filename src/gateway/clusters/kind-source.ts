@@ -1,7 +1,7 @@
 import type { Registry } from 'prom-client';
 import type { Logger } from '../../common/logger.ts';
 import type { ClusterKind, Member } from '../../member/cluster/index.ts';
-import type { Turns } from '../api/turns.ts';
+import type { Turns } from '../calls/turns.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import type { NatsConnection } from '../nats/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';

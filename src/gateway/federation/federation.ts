@@ -1,6 +1,6 @@
 import { until, within } from '../../common/waiting.ts';
 import type { ClusterKind, Member } from '../../member/cluster/index.ts';
-import { CallCapacity } from '../api/call-capacity.ts';
+import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
 import { keyOf } from '../checks/federation.ts';
 import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';

@@ -4,7 +4,7 @@ import { ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import type { Context } from '../../member/actor/index.ts';
 import { type ClusterKind, codedError, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
-import { Admission } from '../api/admission.ts';
+import { Admission } from '../calls/admission.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import {
   type ErrorReason,

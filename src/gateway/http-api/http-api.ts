@@ -9,7 +9,7 @@ import type { KindDescription } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { ReadinessReport } from '../api/readiness.ts';
-import type { Turns } from '../api/turns.ts';
+import type { Turns } from '../calls/turns.ts';
 import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import { Connections, type Exchange } from './connections.ts';
 import { allowOrigin, refuseOtherPages } from './cors.ts';

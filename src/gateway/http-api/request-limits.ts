@@ -1,4 +1,4 @@
-import { CallCapacity } from '../api/call-capacity.ts';
+import { CallCapacity } from '../calls/call-capacity.ts';
 import { readBody } from './body.ts';
 import type { Connections, Exchange } from './connections.ts';
 import type { HttpApiOptions } from './http-api.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 import { type Message, sizeOf } from '../nats/client/message.ts';
 
 export interface LargeMessagesOptions {

@@ -110,7 +110,7 @@ export class NatsCall implements IncomingCall {
     // Nobody else knows about a lost message. So its line has a topic that errors of requests do not use.
     const line = isLost ? log('lost', `${this.#kind} ${code}`) : log('failed', code);
     if (code === 'INTERNAL') line?.error({ ...fields, err: toError(thrown) }, 'a call over NATS failed with an internal error');
-    else line?.warn(fields, `${isLost ? 'a message over NATS was lost' : 'a call over NATS failed'}: ${problem}`);
+    else line?.warn(fields, isLost ? `a message over NATS was lost: ${problem}` : `a call over NATS failed: ${problem}`);
     if (!isLost && errorReplies) {
       const { isFromGateway, traceparent } = this.#headers;
       const { headers, body } = errorReply(error, isFromGateway);

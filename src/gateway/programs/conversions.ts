@@ -1,4 +1,4 @@
-import { LARGE_BODY_BYTES, type Turns } from '../api/turns.ts';
+import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 
 /** Conversions may use half of the time of the event loop without waiting. This is the allowed burst above that rate, in ms. */
 const BURST_MS = 5;

@@ -1,7 +1,7 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
 import { toError } from '../../common/errors.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
-import { CallCapacity } from '../api/call-capacity.ts';
+import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
 import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';
 import { programMarker } from '../clusters/markers.ts';

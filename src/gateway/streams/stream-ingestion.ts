@@ -7,8 +7,8 @@ import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts'
 import type { AnyCall, ContentType } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { PartStatus } from '../api/readiness.ts';
-import type { Turns } from '../api/turns.ts';
 import { CallPath, failure, OK } from '../calls/call-path.ts';
+import type { Turns } from '../calls/turns.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleteMarker } from '../nats/client/delete-marker.ts';

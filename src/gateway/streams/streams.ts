@@ -5,7 +5,7 @@ import { Lease, type Persistence } from '../../member/state/index.ts';
 import type { Clusters } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { PartStatus } from '../api/readiness.ts';
-import type { Turns } from '../api/turns.ts';
+import type { Turns } from '../calls/turns.ts';
 import { findSchemaProblems } from '../checks/route-schemas.ts';
 import { filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';

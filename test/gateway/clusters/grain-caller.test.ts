@@ -8,7 +8,7 @@ import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type { AnyCall, GrainCall, KindInfo } from '../../../src/gateway/api/cluster-client.ts';
-import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
+import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/calls/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { GrainCaller } from '../../../src/gateway/clusters/grain-caller.ts';
 import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
@@ -273,7 +273,8 @@ it('waits until this process is a member, and counts the time of the wait', asyn
   await assert.rejects(call(grain('Cart'), 50), { code: 'UNREACHABLE', message: 'java: not a member yet' });
   await assert.rejects(call({ topic: 't', membership: 'java' }, 50), { code: 'UNREACHABLE', message: 'java: not a member yet' });
   const waiting = [call(grain('Cart')), call({ topic: 't', membership: 'java' })];
-  setImmediate(java.join);
+  await elapse(100, 'the time of the wait, which the deadlines must not include');
+  java.join();
   for (const each of waiting) await assert.rejects(each, { code: 'TIMEOUT' });
   assert.equal(deadlines.length, 3);
   java.cluster.joined = false;

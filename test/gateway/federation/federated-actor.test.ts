@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { CallCapacity } from '../../../src/gateway/api/call-capacity.ts';
+import { CallCapacity } from '../../../src/gateway/calls/call-capacity.ts';
 import { CallPath } from '../../../src/gateway/calls/call-path.ts';
 import { FederatedActor, type OfferedKind } from '../../../src/gateway/federation/federated-actor.ts';
 import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';

@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { readCallHeaders } from '../../../src/gateway/api/call-headers.ts';
-import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/api/turns.ts';
+import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/calls/turns.ts';
 import { headersOf } from '../../../src/gateway/http-api/grain-request.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
 import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';

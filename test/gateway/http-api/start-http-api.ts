@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import type { ReadinessReport } from '../../../src/gateway/api/readiness.ts';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig } from '../../../src/gateway/config/index.ts';
 import { HttpApi, type HttpApiOptions } from '../../../src/gateway/http-api/index.ts';

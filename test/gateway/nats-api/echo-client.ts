@@ -1,9 +1,9 @@
 import { isApiErrorCode, ProtogateError } from '../../../src/common/errors.ts';
 import type { LogFields, Logger } from '../../../src/common/logger.ts';
-import { CallCapacity } from '../../../src/gateway/api/call-capacity.ts';
 import type { ActivationInfo, ActorCall, AnyCall, GrainCall, GrainReply, KindInfo } from '../../../src/gateway/api/cluster-client.ts';
 import type { CallNames, Clusters, Resolved } from '../../../src/gateway/api/clusters.ts';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { CallCapacity } from '../../../src/gateway/calls/call-capacity.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { grainCalls } from '../../../src/gateway/nats-api/grain-calls.ts';
 import { RequestBridge, type RequestBridgeOptions } from '../../../src/gateway/nats-api/request-bridge.ts';
 import { CallCounts } from '../../../src/gateway/telemetry/call-counts.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type NatsConnection as Client, connect, headers, type Msg } from 'nats';
-import { Admission } from '../../../src/gateway/api/admission.ts';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Admission } from '../../../src/gateway/calls/admission.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig, RouteConfig } from '../../../src/gateway/config/index.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { Conversions } from '../../../src/gateway/programs/conversions.ts';
 
 it('other work runs between expensive conversions of small bodies, and they keep their order', async () => {

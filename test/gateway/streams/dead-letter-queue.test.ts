@@ -3,7 +3,7 @@ import { after, afterEach, before, describe, it } from 'node:test';
 import { headers, type JetStreamClient } from 'nats';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
 import type { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';

@@ -3,7 +3,7 @@ import { type NatsConnection as Client, connect, headers, type JetStreamClient, 
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type { ClusterClient, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
 import type { CallNames, Clusters } from '../../../src/gateway/api/clusters.ts';
-import { Turns } from '../../../src/gateway/api/turns.ts';
+import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';

@@ -94,12 +94,13 @@ describe('docs', () => {
     );
   });
 
-  it('name only existing files in ARCHITECTURE.md and PERFORMANCE.md', () => {
+  it('name only existing files in ARCHITECTURE.md, PERFORMANCE.md and CONTRIBUTING.md', () => {
     const isPath = /^[\w.*-]+(\/|\.(ts|mjs|cjs|json|proto)$)/;
-    const paths = ['docs/ARCHITECTURE.md', 'docs/PERFORMANCE.md'].flatMap((page) =>
+    const paths = ['docs/ARCHITECTURE.md', 'docs/PERFORMANCE.md', 'CONTRIBUTING.md'].flatMap((page) =>
       [
         ...read(join(root, page))
-          .replace(/^```.*?^```/gms, '')
+          // The section about dependencies names files of other packages.
+          .replace(/^```.*?^```|^## Updating dependencies.*?^## /gms, '')
           .matchAll(/`([^`]+)`/g),
       ]
         .flatMap(([, code = '']) => code.replace(/<\w+>/g, '*').split(' '))

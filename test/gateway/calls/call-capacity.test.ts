@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { CallCapacity, type Permit } from '../../../src/gateway/api/call-capacity.ts';
+import { CallCapacity, type Permit } from '../../../src/gateway/calls/call-capacity.ts';
 
 const HOSTED = ['shop.Order', 'shop.Cart', 'shop.Stock'];
 

@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { formatSize } from '../../common/units.ts';
-import type { ActorCall, GrainCall, TopicCall } from './cluster-client.ts';
-import { MAX_KINDS } from './max-kinds.ts';
+import type { ActorCall, GrainCall, TopicCall } from '../api/cluster-client.ts';
+import { MAX_KINDS } from '../api/max-kinds.ts';
 
 export interface CallCapacityOptions {
   /** Maximum calls in flight (`limits.inFlight`). */

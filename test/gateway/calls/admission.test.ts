@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { Admission } from '../../../src/gateway/api/admission.ts';
+import { Admission } from '../../../src/gateway/calls/admission.ts';
 
 const wide = { maxInFlight: Number.POSITIVE_INFINITY, setting: 'x' };
 
