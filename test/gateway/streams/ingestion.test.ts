@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { AckPolicy, nanos, StorageType } from 'nats';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { elapse } from '../../elapse.ts';
@@ -8,18 +8,12 @@ import { fail, StreamClient, StreamRig } from './stream-rig.ts';
 const PATIENT = { timeoutMs: 60_000 };
 const DONE = { pending: 0, unacknowledged: 0 };
 
-describe('stream ingestion', () => {
-  let rig: StreamRig;
-  before(async () => {
-    rig = await StreamRig.start();
-  });
-  after(() => rig.stop());
-  afterEach(() => rig.clear());
-
-  const handled = () => eventually(async () => assert.deepEqual(await rig.left(), DONE), PATIENT);
+describe('stream ingestion', { concurrency: 4 }, () => {
+  const handled = (rig: StreamRig) => eventually(async () => assert.deepEqual(await rig.left(), DONE), PATIENT);
   const texts = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-  it('acknowledges a message after the grain has replied', async () => {
+  it('acknowledges a message after the grain has replied', async (t) => {
+    const rig = await StreamRig.forTest(t);
     let answer = () => {};
     const clusters = new StreamClient(
       () =>
@@ -33,11 +27,12 @@ describe('stream ingestion', () => {
     assert.deepEqual(await rig.left(), { pending: 0, unacknowledged: 1 });
     assert.equal(ingestion.counts().inFlight, 1);
     answer();
-    await handled();
+    await handled(rig);
     assert.deepEqual(ingestion.counts(), { acked: 1, redelivered: 0, retried: 0, deadLettered: 0, givenUp: 0, inFlight: 0 });
   });
 
-  it('gives the grain a message id that is the same for every attempt: the id from the publisher, or the sequence', async () => {
+  it('gives the grain a message id that is the same for every attempt: the id from the publisher, or the sequence', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const clusters = new StreamClient(() => {
       if (clusters.calls.length < 3) fail('TIMEOUT');
     });
@@ -46,7 +41,7 @@ describe('stream ingestion', () => {
     const named = await rig.publish('a', 'one', { 'Nats-Msg-Id': 'order-1', Accept: 'text/plain' });
     await eventually(() => assert.equal(clusters.calls.length, 3), PATIENT);
     const sequence = await rig.publish('a', 'two');
-    await handled();
+    await handled(rig);
     assert.deepEqual(
       clusters.calls.map(({ id }) => id),
       ['order-1', 'order-1', 'order-1', `ORDERS:${sequence}`],
@@ -54,7 +49,8 @@ describe('stream ingestion', () => {
     assert.ok(sequence > named);
   });
 
-  it('extends the ack wait while a slow grain works', async () => {
+  it('extends the ack wait while a slow grain works', async (t) => {
+    const rig = await StreamRig.forTest(t);
     await rig.manager.consumers.add('ORDERS', {
       durable_name: 'protogate',
       ack_policy: AckPolicy.Explicit,
@@ -65,7 +61,7 @@ describe('stream ingestion', () => {
     const clusters = new StreamClient(() => elapse(6000, 'six times the ack wait'));
     const { ingestion } = await rig.open({ clusters });
     await rig.publish('a', 'slow');
-    await handled();
+    await handled(rig);
     assert.equal(clusters.calls.length, 1, 'in progress for six times the ack_wait');
     // Without extensions there would be five deliveries. Up to two are allowed, because a busy machine can extend the ack wait too late.
     assert.ok(ingestion.counts().redelivered < 3, 'the ack wait was extended');
@@ -73,7 +69,8 @@ describe('stream ingestion', () => {
 
   for (const ordered of [false, true]) {
     describe(ordered ? 'ordered' : 'unordered', () => {
-      it('retries a failed message with backoff, then stores it as a dead letter with all details', async () => {
+      it('retries a failed message with backoff, then stores it as a dead letter with all details', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const began: number[] = [];
         const clusters = new StreamClient(() => {
           began.push(performance.now());
@@ -81,7 +78,7 @@ describe('stream ingestion', () => {
         });
         const { ingestion, connection } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', backoffMs: [300, 600] });
         const sequence = await rig.publish('a', 'poison', { 'Nats-Msg-Id': 'p1', 'X-Tenant': 'north' });
-        await handled();
+        await handled(rig);
         assert.equal(began.length, 3);
         assert.ok(began[1]! - began[0]! >= 290 && began[2]! - began[1]! >= 590, `${began}`);
         const letters = rig.deadLetters(connection);
@@ -98,18 +95,20 @@ describe('stream ingestion', () => {
         assert.equal(ingestion.counts().deadLettered, 1);
       });
 
-      it('stores a message as a dead letter without a retry when a retry cannot help', async () => {
+      it('stores a message as a dead letter without a retry when a retry cannot help', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const clusters = new StreamClient((_, text) =>
           text === 'bad' ? fail('BAD_REQUEST') : text === 'no' ? fail('GRAIN_FAILED') : undefined,
         );
         await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ' });
         for (const text of ['bad', 'no', 'good']) await rig.publish('a', text);
-        await handled();
+        await handled(rig);
         assert.deepEqual(clusters.textsOf('a').sort(), ['bad', 'good', 'no']);
         assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 2);
       });
 
-      it('retries errors that a grain marks as retryable, and internal errors', async () => {
+      it('retries errors that a grain marks as retryable, and internal errors', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const seen = new Set<string>();
         const clusters = new StreamClient((_, text) => {
           if (seen.has(text)) return;
@@ -119,22 +118,24 @@ describe('stream ingestion', () => {
         });
         const { ingestion } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ' });
         for (const text of ['defect', 'conflict']) await rig.publish('a', text);
-        await handled();
+        await handled(rig);
         assert.deepEqual([ingestion.counts().acked, ingestion.counts().retried], [2, 2]);
       });
 
-      it('retries without a limit during an outage', async () => {
+      it('retries without a limit during an outage', async (t) => {
+        const rig = await StreamRig.forTest(t);
         let away = true;
         const clusters = new StreamClient(() => (away ? fail('NO_SUCH_KIND') : undefined));
         const { ingestion } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 1 });
         await rig.publish('a', 'one');
         await eventually(() => assert.ok(clusters.calls.length >= 3, 'retried'), PATIENT);
         away = false;
-        await handled();
+        await handled(rig);
         assert.deepEqual([ingestion.counts().acked, ingestion.counts().deadLettered], [1, 0]);
       });
 
-      it('parses a message again if it could not be parsed during an outage', async () => {
+      it('parses a message again if it could not be parsed during an outage', async (t) => {
+        const rig = await StreamRig.forTest(t);
         let parsed = 0;
         const clusters = new StreamClient();
         const { ingestion } = await rig.open({
@@ -147,21 +148,23 @@ describe('stream ingestion', () => {
           isOutage: ({ code }) => code === 'BAD_REQUEST',
         });
         await rig.publish('a', 'one');
-        await handled();
+        await handled(rig);
         assert.deepEqual([parsed, clusters.textsOf('a'), ingestion.counts().acked], [3, ['one'], 1]);
       });
 
-      it('does not count attempts during an outage', async () => {
+      it('does not count attempts during an outage', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const clusters: StreamClient = new StreamClient(() => fail(clusters.calls.length <= 2 ? 'NO_SUCH_KIND' : 'TIMEOUT'));
         const { ingestion, connection } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 2 });
         await rig.publish('a', 'one');
-        await handled();
+        await handled(rig);
         assert.equal(clusters.calls.length, 4);
         assert.equal(ingestion.counts().deadLettered, 1);
         assert.equal((await rig.deadLetters(connection).read('ORDERS_DLQ', 1)).attempts, 2);
       });
 
-      it('limits the messages in flight to maxInFlight', async () => {
+      it('limits the messages in flight to maxInFlight', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const clusters = new StreamClient(() => elapse(2, 'a slow actor'));
         const { ingestion } = await rig.open({ clusters, ordered, maxInFlight: 16 });
         let maxSeen = 0;
@@ -169,21 +172,22 @@ describe('stream ingestion', () => {
           maxSeen = Math.max(maxSeen, ingestion.counts().inFlight);
         }, 1);
         await Promise.all(texts(1600).map((text) => rig.publish(`key-${Number(text) % 50}`, text)));
-        await handled();
+        await handled(rig);
         clearInterval(watching);
         assert.ok(maxSeen <= 16 && clusters.maxInFlight <= 16, `${maxSeen} messages, ${clusters.maxInFlight} calls`);
         assert.ok(clusters.maxInFlight > 4, 'calls are concurrent');
         assert.equal(new Set(clusters.calls.map(({ text }) => text)).size, 1600);
       });
 
-      it('continues after the server was killed, and repeats no call', async () => {
+      it('continues after the server was killed, and repeats no call', async (t) => {
+        const rig = await StreamRig.forTest(t);
         const clusters = new StreamClient(() => elapse(5, 'a slow actor'));
         const { ingestion } = await rig.open({ clusters, ordered });
         await Promise.all(texts(1000).map((text) => rig.publish(`key-${Number(text) % 10}`, text)));
         await eventually(() => assert.ok(clusters.calls.length > 200, 'in progress'), PATIENT);
         await rig.server.restart();
         await rig.connect();
-        await handled();
+        await handled(rig);
         assert.equal(clusters.calls.length, 1000, 'lost acknowledgements are repeated, calls are not');
         for (const key of texts(10)) {
           const numbers = clusters.textsOf(`key-${key}`).map(Number);
@@ -197,7 +201,8 @@ describe('stream ingestion', () => {
         assert.equal(ingestion.status().ready, true);
       });
 
-      it('waits for calls in progress when it drains, and immediately returns the other messages', async () => {
+      it('waits for calls in progress when it drains, and immediately returns the other messages', async (t) => {
+        const rig = await StreamRig.forTest(t);
         let answer = () => {};
         const held = new Promise<void>((resolve) => {
           answer = resolve;
@@ -230,7 +235,8 @@ describe('stream ingestion', () => {
     });
   }
 
-  it('handles messages with other keys while one key waits, and keeps the order of each key', async () => {
+  it('handles messages with other keys while one key waits, and keeps the order of each key', async (t) => {
+    const rig = await StreamRig.forTest(t);
     let stuck = true;
     const clusters = new StreamClient(({ identity }) => (identity === 'stuck' && stuck ? fail('UNREACHABLE') : undefined));
     await rig.open({ clusters, ordered: true, maxDeliver: 1000 });
@@ -238,7 +244,7 @@ describe('stream ingestion', () => {
     await eventually(() => assert.equal(clusters.textsOf('free-1').length + clusters.textsOf('free-2').length, 40), PATIENT);
     assert.deepEqual([...new Set(clusters.textsOf('stuck'))], ['0'], 'no message overtakes the waiting one');
     stuck = false;
-    await handled();
+    await handled(rig);
     const numbers = [...new Set(clusters.textsOf('stuck'))].map(Number);
     assert.deepEqual(
       numbers,
@@ -256,7 +262,8 @@ describe('stream ingestion', () => {
     };
     const options = { ordered: true, deadLetter: 'ORDERS_DLQ', maxInFlight: 16 };
 
-    it('stores all its messages in flight as dead letters at once, so that other messages are handled', async () => {
+    it('stores all its messages in flight as dead letters at once, so that other messages are handled', async (t) => {
+      const rig = await StreamRig.forTest(t);
       const clusters = new StreamClient(hanging);
       await rig.publish('free', 'first');
       for (const text of texts(HANGING)) await rig.publish('hangs', text);
@@ -265,7 +272,7 @@ describe('stream ingestion', () => {
       await eventually(() => assert.equal(ingestion.counts().acked, 21), PATIENT);
       const calls = clusters.textsOf('hangs').length;
       assert.ok(calls < HANGING / 2, `${calls} calls`);
-      await handled();
+      await handled(rig);
       const letters = await rig.deadLetters(connection).list('ORDERS_DLQ', 0, 100);
       // Each message once, in order.
       assert.deepEqual(
@@ -276,7 +283,8 @@ describe('stream ingestion', () => {
       assert.match(letters[1]!.reason, /^not tried: the message before it got no reply \(/);
     });
 
-    it('tries every message of the grain if no other grain replies either, because the grain may not be the cause', async () => {
+    it('tries every message of the grain if no other grain replies either, because the grain may not be the cause', async (t) => {
+      const rig = await StreamRig.forTest(t);
       const clusters = new StreamClient(hanging);
       for (const text of texts(20)) await rig.publish('hangs', text);
       const { ingestion } = await rig.open({ ...options, clusters });
@@ -285,7 +293,8 @@ describe('stream ingestion', () => {
     });
   });
 
-  it('does not acknowledge a message whose dead letter is not stored', async () => {
+  it('does not acknowledge a message whose dead letter is not stored', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const clusters = new StreamClient(() => fail('BAD_REQUEST'));
     const { ingestion } = await rig.open({ clusters, deadLetter: 'ORDERS_DLQ' });
     await eventually(() => assert.match(ingestion.status().detail, /^pulls/), PATIENT);
@@ -297,20 +306,22 @@ describe('stream ingestion', () => {
     assert.deepEqual(await rig.left(), { pending: 0, unacknowledged: 1 });
     assert.equal(ingestion.counts().deadLettered, 0);
     await rig.manager.streams.update('ORDERS_DLQ', { max_bytes: -1 });
-    await handled();
+    await handled(rig);
     assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 1);
     assert.equal(clusters.calls.length, 1);
   });
 
-  it('without a dead-letter stream, gives up messages that cannot be handled, and logs and counts them', async () => {
+  it('without a dead-letter stream, gives up messages that cannot be handled, and logs and counts them', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('DENIED')) });
     await rig.publish('a', 'poison');
-    await handled();
+    await handled(rig);
     assert.equal(ingestion.counts().givenUp, 1);
     assert.ok(rig.logger.lines.some(({ message }) => message.includes('given up: the stream has no deadLetter')));
   });
 
-  it('logs how messages can be lost, and how to create a missing stream', async () => {
+  it('logs how messages can be lost, and how to create a missing stream', async (t) => {
+    const rig = await StreamRig.forTest(t);
     await rig.open({ clusters: new StreamClient() });
     const logged = (text: string) =>
       assert.ok(
@@ -326,7 +337,8 @@ describe('stream ingestion', () => {
     assert.match(ingestion.status().detail, /no JetStream stream NONE: create it, for example with nats stream add NONE/);
   });
 
-  it('uses an existing durable and logs different settings, but rejects an unsuitable durable', async () => {
+  it('uses an existing durable and logs different settings, but rejects an unsuitable durable', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const durable = (name: string, more: object) =>
       rig.manager.consumers.add('ORDERS', { durable_name: name, ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ...more });
     await durable('wide', { max_ack_pending: 500 });
@@ -350,11 +362,12 @@ describe('stream ingestion', () => {
     }
   });
 
-  it('reports a deleted stream, and continues when it is recreated', async () => {
+  it('reports a deleted stream, and continues when it is recreated', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const clusters = new StreamClient();
     const { ingestion } = await rig.open({ clusters });
     await rig.publish('a', 'one');
-    await handled();
+    await handled(rig);
     await rig.manager.streams.delete('ORDERS');
     await eventually(() => assert.match(ingestion.status().detail, /there is no JetStream stream ORDERS/), PATIENT);
     assert.equal(ingestion.status().ready, false);
@@ -364,7 +377,8 @@ describe('stream ingestion', () => {
     await eventually(() => assert.equal(ingestion.status().ready, true), PATIENT);
   });
 
-  it('does not confuse the messages of a recreated stream with earlier ones', async () => {
+  it('does not confuse the messages of a recreated stream with earlier ones', async (t) => {
+    const rig = await StreamRig.forTest(t);
     let answer = () => {};
     const clusters = new StreamClient(
       () =>
@@ -382,14 +396,15 @@ describe('stream ingestion', () => {
     await rig.publish('a', 'of the new stream');
     await eventually(() => assert.deepEqual(clusters.textsOf('a'), ['of the old stream', 'of the new stream']), PATIENT);
     answer();
-    await handled();
+    await handled(rig);
   });
 
-  it('continues in order after the bucket of its lease was deleted', async () => {
+  it('continues in order after the bucket of its lease was deleted', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const clusters = new StreamClient();
     await rig.open({ clusters, ordered: true });
     await rig.publish('a', 'one');
-    await handled();
+    await handled(rig);
     await rig.manager.streams.delete('KV_leases');
     await eventually(
       () =>
@@ -403,11 +418,12 @@ describe('stream ingestion', () => {
     await eventually(() => assert.equal(clusters.calls.length, 2), PATIENT);
   });
 
-  it('shares an unordered stream with other gateways', async () => {
+  it('shares an unordered stream with other gateways', async (t) => {
+    const rig = await StreamRig.forTest(t);
     const clients = [new StreamClient(() => elapse(1, 'a slow actor')), new StreamClient(() => elapse(1, 'a slow actor'))];
     for (const clusters of clients) await rig.open({ clusters });
     await Promise.all(texts(500).map((text) => rig.publish('a', text)));
-    await handled();
+    await handled(rig);
     const counts = clients.map(({ calls }) => calls.length);
     assert.equal(counts[0]! + counts[1]!, 500);
     assert.ok(

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { TestContext } from 'node:test';
 import { type NatsConnection as Client, connect, headers, type JetStreamClient, type JetStreamManager } from 'nats';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import type { ClusterClient, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
@@ -71,6 +72,13 @@ export class StreamRig {
     const rig = new StreamRig(await NatsServer.start({ jetStream: true }));
     await rig.connect();
     await rig.manager.streams.add({ name: 'ORDERS', subjects: ['orders.>'] });
+    return rig;
+  }
+
+  /** Starts a rig that stops after a test. Tests with rigs of their own can run at the same time. */
+  static async forTest(t: TestContext): Promise<StreamRig> {
+    const rig = await StreamRig.start();
+    t.after(() => rig.stop());
     return rig;
   }
 
