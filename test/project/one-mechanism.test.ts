@@ -16,12 +16,9 @@ const MECHANISMS: readonly (readonly [use: string, copy: RegExp, ...owners: stri
   ['the Writer of member/wire', /protobuf\.Writer/],
 ];
 
-/** These files still have copies. Remove a file from this list when it has none. */
-const EXEMPT = ['gateway/clusters/grain-caller.ts', 'gateway/clusters/membership.ts', 'gateway/nats-api/request-bridge.ts'];
-
 const src = join(PACKAGE_FOLDER, 'src');
 const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.ts') && !EXEMPT.includes(file))
+  .filter((file) => file.endsWith('.ts'))
   .map((file) => ({ file, text: readFileSync(join(src, file), 'utf8') }));
 
 for (const [use, copy, ...owners] of MECHANISMS) {
