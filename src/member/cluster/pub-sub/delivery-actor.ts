@@ -44,7 +44,7 @@ const TOUCH = new Touch();
 export interface DeliveryActorDeps {
   readonly system: ActorSystem;
   readonly reader: BatchReader;
-  readonly cluster: Pick<ActorCalls, 'request'>;
+  readonly cluster: ActorCalls;
   /** See PubSubDialect. */
   readonly takesReports: boolean;
   /** Ids of system actors. They are never subscribers. */
@@ -59,6 +59,8 @@ export class DeliveryActor implements Actor {
   readonly #deps: DeliveryActorDeps;
   /** Number of unconfirmed messages by subscriber. */
   readonly #unconfirmed = new Map<string, number>();
+  /** Running lookups of virtual actors, by subscriber. */
+  readonly #lookups = new Map<string, Promise<unknown>>();
   readonly #memory = new ByteBudget(MAX_UNCONFIRMED_BYTES);
 
   constructor(deps: DeliveryActorDeps) {
@@ -110,7 +112,7 @@ export class DeliveryActor implements Actor {
     }
     this.#unconfirmed.set(key, unconfirmed + messages.length);
     try {
-      return await ('pid' in subscriber ? this.#toPid(subscriber.pid, messages, topic) : this.#toIdentity(subscriber, batch));
+      return await ('pid' in subscriber ? this.#toPid(subscriber.pid, messages, topic) : this.#toIdentity(subscriber, key, batch));
     } finally {
       const left = (this.#unconfirmed.get(key) ?? 0) - messages.length;
       if (left > 0) this.#unconfirmed.set(key, left);
@@ -137,8 +139,12 @@ export class DeliveryActor implements Actor {
     }
   }
 
-  async #toIdentity({ identity, kind }: { identity: string; kind: string }, batch: PubSubBatch): Promise<DeliveryStatus> {
+  async #toIdentity({ identity, kind }: { identity: string; kind: string }, key: string, batch: PubSubBatch): Promise<DeliveryStatus> {
     try {
+      // A request that finds the location in the cache would overtake one that still waits for it. So all batches wait in the same way.
+      const lookup = this.#lookups.get(key) ?? this.#deps.cluster.get(identity, kind).finally(() => this.#lookups.delete(key));
+      this.#lookups.set(key, lookup);
+      await lookup;
       const message = new PubSubAutoRespondBatch(batch);
       const reply = await this.#deps.cluster.request(identity, kind, message, { timeoutMs: SUBSCRIBER_TIMEOUT_MS });
       return reply instanceof PublishResponse ? DeliveryStatus.Delivered : DeliveryStatus.OtherError;

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { silentLogger } from '../../../../src/common/logger.ts';
-import { EncodedMessage, Props, SizedMessage } from '../../../../src/member/actor/index.ts';
+import { type Context, EncodedMessage, Props, SizedMessage } from '../../../../src/member/actor/index.ts';
+import { PidCache } from '../../../../src/member/cluster/calls/pid-cache.ts';
+import { ClusterRequests, type ClusterRequestsDeps } from '../../../../src/member/cluster/calls/request.ts';
 import { BatchReader } from '../../../../src/member/cluster/pub-sub/batch-reader.ts';
 import { DeliveryActor, type DeliveryActorDeps } from '../../../../src/member/cluster/pub-sub/delivery-actor.ts';
-import { DeliverBatchRequest, PubSubBatch } from '../../../../src/member/dialects/index.ts';
+import { DeliverBatchRequest, type LookupResult, PubSubBatch } from '../../../../src/member/dialects/index.ts';
 import { Serialization } from '../../../../src/member/remote/index.ts';
 import { newRemoteStats } from '../../../../src/member/remote/stats.ts';
 import { openSystem, quiet } from '../../actor/support.ts';
@@ -18,7 +20,10 @@ it('a published message counts once towards the memory of mailboxes, however man
   const deps = {
     system,
     reader: new BatchReader(new Serialization(), newRemoteStats(), silentLogger),
-    cluster: { request: (identity: string, _: string, message: unknown) => system.root.requestAsync(pids[Number(identity)]!, message) },
+    cluster: {
+      get: async () => ({ status: 'OK' }),
+      request: (identity: string, _: string, message: unknown) => system.root.requestAsync(pids[Number(identity)]!, message),
+    },
     takesReports: false,
     protectedIds: new Set<string>(),
   } as unknown as DeliveryActorDeps;
@@ -32,4 +37,39 @@ it('a published message counts once towards the memory of mailboxes, however man
   open();
   await quiet();
   assert.equal(system.mailboxMemory.used, 0);
+});
+
+it('a virtual actor receives batches in order, also if its lookup ends while the next batch arrives', async (t) => {
+  const { system } = openSystem(t);
+  const received: number[] = [];
+  const pid = system.root.spawn(
+    Props.fromFunction(({ message }) => void (message instanceof EncodedMessage && received.push(message.data[0]!))),
+  );
+  let found = (_: LookupResult) => {};
+  const lookup = new Promise<LookupResult>((resolve) => (found = resolve));
+  const requests = new ClusterRequests({
+    ...{ system, cache: new PidCache(10), members: { byAddress: () => ({}) } },
+    ...{ find: () => lookup, findHere: () => undefined, hasEnded: () => false },
+  } as unknown as ClusterRequestsDeps);
+  const deps = {
+    system,
+    reader: new BatchReader(new Serialization(), newRemoteStats(), silentLogger),
+    cluster: {
+      get: (identity: string, kind: string) => requests.resolve(identity, kind),
+      request: (identity: string, kind: string, { batch }: { batch: PubSubBatch }) =>
+        requests.request(identity, kind, batch.messages[0], { signal: t.signal }),
+    },
+  } as unknown as DeliveryActorDeps;
+  const actor = new DeliveryActor(deps);
+  const deliver = (number: number) => {
+    const batch = new PubSubBatch([new EncodedMessage('test.News', Buffer.from([number]))]);
+    return actor.receive({ message: new DeliverBatchRequest([{ identity: 'a', kind: 'Reader' }], batch, 'news') } as Context);
+  };
+  await deliver(0);
+  await quiet();
+  // One frame can contain the result of the lookup and further batches.
+  found({ status: 'OK', pid });
+  for (let number = 1; number < 10; number++) await deliver(number);
+  await quiet();
+  assert.deepEqual(received, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
