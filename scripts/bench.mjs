@@ -8,7 +8,7 @@ import { prepare } from './prepare.mjs';
 import { root } from './tools.mjs';
 
 const args = process.argv.slice(2);
-await prepare();
+await prepare({ optimized: true });
 // prepare.mjs may have to install esbuild first.
 const { build } = await import('esbuild');
 const { against } = parseArgs({ args, strict: false, options: { against: { type: 'string' } } }).values;

@@ -19,13 +19,16 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import { hasApt, openSuite, suites } from './apt.mjs';
-import { findOnPath, findTool, isExecutable, peers, peersFolder, root, tools, toolsFolder, versionOf } from './tools.mjs';
+import { findOnPath, findTool, isExecutable, peers, peersFolder, QUICK_GO_BUILD, root, tools, toolsFolder, versionOf } from './tools.mjs';
 
 const note = (text) => console.error(`prepare: ${text}`);
 
-/** @throws Error that says what to install, when a required tool is missing */
-export async function prepare() {
-  await install();
+/**
+ * @param options as for `install`
+ * @throws Error that says what to install, when a required tool is missing
+ */
+export async function prepare(options) {
+  await install(options);
   for (const name of Object.keys(tools)) report(name);
   if (process.env.PROTOGATE_PEERS === 'none') return note('no peers: PROTOGATE_PEERS=none');
   for (const [name, { program, remedy }] of Object.entries(peers)) {
@@ -37,22 +40,32 @@ export async function prepare() {
  * Installs Chromium for the test of the dashboard. It needs too many libraries to unpack it without root, so this works only for root on
  * Debian, as in CI.
  */
-export function installChromium() {
+export async function installChromium() {
   if (process.env.PROTOGATE_CHROMIUM || findOnPath('chromium')) return;
   if (hasApt && process.getuid() === 0) {
     note('installing chromium …');
     const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-    const apt = (...args) => spawnSync('apt-get', ['-qq', ...args], { env, stdio: 'ignore', timeout: 180_000 });
-    apt('update');
-    apt('install', '-y', '--no-install-recommends', 'chromium', 'fonts-dejavu-core');
+    const commands = 'apt-get -qq update; exec apt-get -qq install -y --no-install-recommends chromium fonts-dejavu-core';
+    await once(spawn('sh', ['-c', commands], { env, stdio: 'ignore', timeout: 360_000 }), 'close');
   }
   if (!findOnPath('chromium')) note('chromium: not found, its tests are skipped; install it, or set PROTOGATE_CHROMIUM=/path/to/chromium');
 }
 
-/** Installs what this machine can have. The npm packages and the Go peers take longest, so other processes install them in the meantime. */
-export async function install({ forDemo = false } = {}) {
+/** Starts to build the nats command with the processor time that others leave. A test builds it itself if it is still missing. */
+export function startBuildingNats() {
+  const env = { ...process.env, ...QUICK_GO_BUILD };
+  const build = spawn('nice', ['-n', '19', 'sh', join(root, 'scripts/build-nats.sh')], { env, stdio: 'ignore' });
+  build.on('error', () => {}).unref();
+  process.on('exit', () => build.kill());
+}
+
+/**
+ * Installs what this machine can have. The npm packages and the Go peers take longest, so other processes install them in the meantime.
+ * @param options `optimized`: builds the Go peers as for production, for measurements. This takes twice as long
+ */
+export async function install({ forDemo = false, optimized = false } = {}) {
   const hasPeers = process.env.PROTOGATE_PEERS !== 'none';
-  const others = Promise.all([installNpmPackages(forDemo), hasPeers && buildGoPeers(forDemo ? ['s'] : [])]);
+  const others = Promise.all([installNpmPackages(forDemo), hasPeers && buildGoPeers(forDemo ? ['s'] : [], optimized)]);
   const missing = Object.keys(tools).filter((name) => !findTool(name));
   if (missing.length > 0) fromPackageManager(missing);
   if (hasPeers) findCsharpPeer();
@@ -161,8 +174,9 @@ function linkCsharpPeer(folder) {
   renameSync(link, join(peersFolder, 'csharp'));
 }
 
-async function buildGoPeers(names) {
-  const build = spawn('sh', [join(root, 'interop/go/build.sh'), ...names], { stdio: ['ignore', 'ignore', 'pipe'] });
+async function buildGoPeers(names, optimized) {
+  const env = { ...process.env, ...(!optimized && QUICK_GO_BUILD) };
+  const build = spawn('sh', [join(root, 'interop/go/build.sh'), ...names], { env, stdio: ['ignore', 'ignore', 'pipe'] });
   // Nothing is printed if the nodes are up to date.
   const notice = setTimeout(note, 2000, 'building the Go nodes. The first time, this can take minutes …');
   const [output, [status]] = await Promise.all([text(build.stderr), once(build, 'close')]);

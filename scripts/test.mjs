@@ -2,7 +2,8 @@
 // `npm run test:quick`: only the fast files that start no other program.
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { installChromium, installNpmPackages, prepare } from './prepare.mjs';
+import { installChromium, installNpmPackages, prepare, startBuildingNats } from './prepare.mjs';
+import { writeCodeCache } from './test/environment.mjs';
 import { runTestFile } from './test/file.mjs';
 import { isSlow, startsBrowser, startsPrograms } from './test/needs.mjs';
 import { Progress } from './test/progress.mjs';
@@ -22,8 +23,7 @@ const found = (paths.length > 0 ? paths.map(pathOf) : [join(root, 'test')]).flat
 const files = quick ? found.filter((file) => !startsPrograms(file) && !isSlow(file)) : found;
 if (files.length === 0) fail(`no *.test.ts under ${paths.join(' ') || 'test'}`);
 try {
-  await (quick ? installNpmPackages() : prepare());
-  if (files.some(startsBrowser)) installChromium();
+  await Promise.all([files.some(startsBrowser) && installChromium(), quick ? installNpmPackages() : prepare()]);
 } catch (error) {
   fail(error.message);
 }
@@ -31,9 +31,11 @@ try {
 // Not imported before, because `prepare` installs the compiler.
 const { compileTemporarily } = await import('./test/compile.mjs');
 const compiled = await compileTemporarily();
+writeCodeCache(compiled);
 
 // A complete run leaves out some of the tests that make the same checks with a similar peer or setting (test/chosen.ts).
 if (paths.length === 0) {
+  if (!quick) startBuildingNats();
   process.env.TEST_SEED ??= String(Math.floor(Math.random() * 1e6));
   console.log(`TEST_SEED=${process.env.TEST_SEED}`);
 }

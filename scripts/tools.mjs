@@ -16,6 +16,15 @@ export const tools = {
   'nats-server': { variable: 'PROTOGATE_NATS_SERVER', version: ['--version'] },
 };
 
+/**
+ * With these variables, Go builds in less than half the time: without optimization and debug data, and with fewer garbage collections. All
+ * builds for the tests use the same flags, so they share the compiled standard library.
+ */
+export const QUICK_GO_BUILD = {
+  GOFLAGS: `${process.env.GOFLAGS ?? ''} -trimpath -buildvcs=false '-gcflags=all=-N -l -dwarf=false -c=1' '-gcflags=std=-l -dwarf=false -c=1'`,
+  GOGC: '400',
+};
+
 const goPeer = (name) => ({
   program: join(root, 'interop/go/bin', name),
   remedy: 'install Go 1.25.3 or later and run interop/go/build.sh',

@@ -3,6 +3,7 @@ import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { join, relative } from 'node:path';
 import { root } from '../tools.mjs';
+import { environmentOf, NODE_FLAGS } from './environment.mjs';
 
 /** Test processes that must not outlive this one. */
 const children = new Set();
@@ -29,20 +30,10 @@ export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   ];
   const started = performance.now();
   const log = openSync(output, 'w');
-  const child = spawn(process.execPath, [`--import=${script('setup.mjs')}`, ...reporters, ...flags, program], {
+  const child = spawn(process.execPath, [...NODE_FLAGS, `--import=${script('setup.mjs')}`, ...reporters, ...flags, program], {
     cwd: root,
     stdio: ['ignore', log, log],
-    env: {
-      ...process.env,
-      // Otherwise the file reports to the test that started this run.
-      NODE_TEST_CONTEXT: undefined,
-      // Other processes load the compiled files too (src/kit/testkit/programs.ts).
-      PROTOGATE_COMPILED: compiled,
-      // C# peers live only for seconds (see src/kit/testkit/peer.ts).
-      DOTNET_TC_CallCountingDelayMs: 'EA60',
-      DOTNET_TieredPGO: '0',
-      DOTNET_ThreadPool_UnfairSemaphoreSpinLimit: '0',
-    },
+    env: environmentOf(compiled),
   });
   closeSync(log);
   children.add(child);

@@ -10,7 +10,6 @@ const LONG = [
   'test/interop/matrix',
   'test/soak',
   'test/project/package',
-  'test/project/examples/nats',
   'test/interop',
   'test/member/cluster',
   'test/kit/testkit',
@@ -22,6 +21,8 @@ const MINIMUM = availableParallelism() + 1;
 const MAXIMUM = 6 * availableParallelism();
 /** Another file starts if the processors were idle for this part of the last sample. */
 const IDLE = 0.25;
+/** A file that has used a processor for this part of its time is replaced at once. */
+const BUSY = 0.6;
 
 /** Whether a test file contains `@alone`: it needs all processors, so no other file runs beside it. */
 export function runsAlone(file) {
@@ -44,6 +45,8 @@ export async function schedule(files, run, progress, { minimum = MINIMUM, maximu
       running.delete(file);
       results.push(result);
       progress.ended(result);
+      // Its processor would be idle until the next sample.
+      if (result.cpuSeconds > BUSY * result.seconds && waiting.length > 0) start(waiting.shift());
       startMinimum();
     });
   };

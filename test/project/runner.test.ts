@@ -20,6 +20,13 @@ const FILES = {
     1,
     `it('a', () => { Promise.reject(new Error('no')); return new Promise((done) => setTimeout(done, 50)); });`,
   ],
+  'a timer throws': [1, `it('a', () => new Promise((done) => { setTimeout(() => { throw new Error('no'); }); setTimeout(done, 50); }));`],
+  'a hook of an inner suite runs before the next suite': [
+    0,
+    `let ended = false;
+    describe('a', () => { describe('b', () => { after(() => { ended = true; }); it('c', () => {}); }); });
+    describe('d', () => { it('e', () => { if (!ended) throw new Error('no'); }); });`,
+  ],
   'the file has no tests': [1, ''],
   'the file hangs': [1, `it('a', () => new Promise((done) => setTimeout(done, 60_000)));`],
 } as const;

@@ -45,7 +45,7 @@ const programs: Record<PeerKind, PeerProgram> = {
 
 /**
  * A C# program that ends soon needs half the processor time if it does not profile and recompile its code, and if its idle threads do not
- * spin. The delay is 60,000 ms in hexadecimal. `scripts/test/file.mjs` has the same settings.
+ * spin. The delay is 60,000 ms in hexadecimal. `scripts/test/environment.mjs` has the same settings.
  */
 const DOTNET_FOR_A_MINUTE = {
   DOTNET_TC_CallCountingDelayMs: 'EA60',

@@ -25,7 +25,9 @@ export function moduleInCheckout(path: string): string {
 /** Arguments for Node.js that run a TypeScript file in the checkout. */
 export function programInCheckout(path: string): readonly string[] {
   const file = moduleInCheckout(path);
-  return file.endsWith('.ts') ? ['--import', 'tsx', file] : [file];
+  // scripts/test/environment.mjs sets the flags.
+  const flags = JSON.parse(process.env['PROTOGATE_NODE_FLAGS'] ?? '[]') as readonly string[];
+  return file.endsWith('.ts') ? ['--import', 'tsx', file] : [...flags, file];
 }
 
 export function isExecutable(path: string): boolean {

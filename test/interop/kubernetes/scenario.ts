@@ -10,6 +10,7 @@ import { startApiServer } from '../../kubernetes/start-api-server.ts';
 import { Load } from './load.ts';
 
 const LOOKUPS = ['identity', 'activator'] as const;
+const CALLS_PER_SECOND = process.env['SOAK_SECONDS'] === undefined ? 50 : 200;
 const LONG = { timeoutMs: 90_000 };
 
 /** Three real members, two gateways that host a kind, and one gateway that is a client. Each test continues with the pods of the one before. */
@@ -109,8 +110,8 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       assert.deepEqual(lines.filter((line) => /gossip|blocked/i.test(line)).slice(0, 5), []);
     });
 
-    it('a rolling restart of all pods at 200 calls per second loses no call', async (t) => {
-      const load = new Load(everyone(), 200);
+    it(`a rolling restart of all pods at ${CALLS_PER_SECOND} calls per second loses no call`, async (t) => {
+      const load = new Load(everyone(), CALLS_PER_SECOND);
       async function replace<T extends PodProcess>(group: T[], start: () => Promise<T>): Promise<void> {
         for (const old of [...group]) {
           const successor = await start();

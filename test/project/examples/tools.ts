@@ -6,13 +6,6 @@ import { promisify } from 'node:util';
 import { CACHE, lastLine } from '../../../demo/python.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 
-/** The version for which `nats micro` and the flags in examples/shell were tested. */
-const NATS_CLI = 'github.com/nats-io/natscli/nats@v0.3.0';
-/** Without optimization and debug data, the build takes a third of the time. The standard library is in the cache already. */
-const FAST_BUILD = [
-  ...['github.com', 'golang.org', 'google.golang.org'].map((host) => `-gcflags=${host}/...=-N -l -dwarf=false`),
-  '-ldflags=-s -w',
-];
 /** Like interop/go/build.sh: do not download a newer toolchain. */
 const GO_ENV = { ...process.env, GOTOOLCHAIN: 'local', PATH: `${process.env['PATH']}${delimiter}/usr/local/go/bin` };
 const exec = promisify(execFile);
@@ -37,8 +30,7 @@ export async function natsTool(context: TestContext): Promise<string | undefined
   const path = `${CACHE}${delimiter}${process.env['PATH']}`;
   if (path.split(delimiter).some((folder) => existsSync(join(folder, 'nats')))) return path;
   try {
-    // One process, so that other tests still get processor time.
-    building ??= exec('go', ['install', '-p=1', ...FAST_BUILD, NATS_CLI], { env: { ...GO_ENV, GOBIN: CACHE }, timeout: 420_000 });
+    building ??= exec('sh', [join(PACKAGE_FOLDER, 'scripts/build-nats.sh')], { timeout: 420_000 });
     await building;
     return path;
   } catch (error) {

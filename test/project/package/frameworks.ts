@@ -24,7 +24,9 @@ export async function testFrameworks(context: TestContext, project: ProjectWithP
   const options = { cwd: folder, encoding: 'utf8', stdio: 'pipe' } as const;
   try {
     const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--no-package-lock', '--ignore-scripts', '--loglevel=error'];
-    execFileSync('npm', ['install', ...flags], { ...options, timeout: 300_000 });
+    // scripts/test/environment.mjs has renamed the variable.
+    const env = { NODE_EXTRA_CA_CERTS: process.env['PROTOGATE_EXTRA_CA_CERTS'], ...process.env };
+    execFileSync('npm', ['install', ...flags], { ...options, env, timeout: 300_000 });
   } catch (error) {
     return context.skip(`NestJS, Vitest or Jest cannot be installed: ${lastLine(error)}`);
   }
