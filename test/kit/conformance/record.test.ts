@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { eventually, freePort, type MemberKind, Peer, skipWithout } from '../../../src/kit/testkit/index.ts';
 import { run, spawnCli, start } from '../../cli/run.ts';
+import { unexpectedErrorsOf } from '../../interop/peer-log.ts';
 
 /** Starts `protogate conformance record`, and two nodes that advertise the addresses of its relays. */
 async function recordPeers(t: TestContext, kinds: readonly [MemberKind, MemberKind]) {
@@ -82,6 +83,7 @@ describe('protogate conformance record', () => {
     const { peers, ask, conversation } = await recordPeers(t, ['csharp', 'csharp']);
     await ask(0, 'Ann');
     await ask(1, 'Bob');
+    for (const peer of peers) assert.deepEqual(peer.errorLines, []);
     await peers[1]!.stop();
     assertIncludes(await conversation(), [
       'A → B  ConnectRequest from member ID at A',
@@ -90,8 +92,8 @@ describe('protogate conformance record', () => {
       'A → B  hello.HelloRequest {"name":"Bob"} to $N (request N)',
       'A ← B  DisconnectRequest',
     ]);
-    // A C# node that stops logs an error, also without a relay.
-    assert.deepEqual(peers[0]!.errorLines, []);
+    // A C# node that stops logs an error, also without a relay. Sometimes it resets its stream, and the other node logs that.
+    assert.deepEqual(unexpectedErrorsOf(peers[0]!), []);
   });
 
   it('shows why C# and old Go nodes do not understand each other', { skip: skipWithout('csharp', 'go-p') }, async (t) => {
