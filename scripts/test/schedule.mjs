@@ -3,16 +3,19 @@ import { availableParallelism, cpus } from 'node:os';
 import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { root } from '../tools.mjs';
+import { isSlow, startsPrograms } from './needs.mjs';
 
-/** Tests that take a minute or more, so they start first. */
+/** Folders with tests that take long, in the order in which they start. */
 const LONG = [
   'test/interop/federation',
   'test/interop/matrix',
   'test/soak',
   'test/project/package',
   'test/interop',
-  'test/member/cluster',
-  'test/kit/testkit',
+  'test/member',
+  'test/kit',
+  'test/project',
+  'test/dashboard',
 ];
 
 const SAMPLE_MS = 250;
@@ -64,6 +67,8 @@ export async function schedule(files, run, progress, { minimum = MINIMUM, maximu
 }
 
 function rankOf(file) {
+  // Short files keep the processors busy at the end, while the last clusters mostly wait.
+  if (!startsPrograms(file) && !isSlow(file)) return LONG.length + 1;
   const rank = LONG.findIndex((prefix) => relative(root, file).startsWith(prefix));
   return rank === -1 ? LONG.length : rank;
 }
