@@ -1,3 +1,4 @@
+// @slow
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { it } from 'node:test';

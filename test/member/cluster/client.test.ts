@@ -1,3 +1,4 @@
+// @slow
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { eventually, MemoryDirectory, MemoryNetwork } from '../../../src/kit/testkit/index.ts';
