@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type Logger, silentLogger } from '../../../../src/common/logger.ts';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
-import { EncodedMessage, PID } from '../../../../src/member/actor/index.ts';
+import { EncodedMessage, PID, Touched } from '../../../../src/member/actor/index.ts';
 import { Cluster, type ClusterKind } from '../../../../src/member/cluster/index.ts';
 import { DeliverBatchRequest, dialects, PubSubBatch, SubscribeRequest } from '../../../../src/member/dialects/index.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
@@ -57,7 +57,8 @@ for (const dialect of ['csharp', 'go'] as const) {
         if (read.kind !== 'batch') return;
         received.push(...read.batch.typeNames.map(String));
         const proof = read.batch.senders.find((sender) => sender?.id.startsWith('proof$'));
-        if (proof !== undefined) send(proof.id, 'actor.Touched', new Uint8Array());
+        // A busy machine asks more than once. Later replies are decoded, so they must be valid.
+        if (proof !== undefined) send(proof.id, 'actor.Touched', written(new Touched(new PID(listener.address, 'me'))));
       });
       // Only members can send to the delivery actor. Topics do not treat this peer as a member, because it is not in their member list.
       cluster.remote.knownPeers.setMembers(new Map([[listener.address, 'non-member']]));
