@@ -13,6 +13,8 @@ const MECHANISMS: readonly (readonly [use: string, copy: RegExp, ...owners: stri
   ['Listeners', /new Set<\(.*\) => void>/, 'common/listeners.ts'],
   ['backoffMs', /\* 2 \*\* [a-z(]|\* 2 \*\* (this|Math)\./, 'common/backoff.ts'],
   ['limited', /new Throttle\(|#is\w*Logged\b/, 'common/limited.ts', 'common/console-logger.ts'],
+  ['CallPath', /new ObservedCall\(/, 'gateway/calls/call-path.ts'],
+  ['KindCatalog', /\.withShortName\(/, 'gateway/clusters/kind-catalog.ts'],
   ['the Writer of member/wire', /protobuf\.Writer/],
 ];
 
