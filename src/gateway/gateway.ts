@@ -129,11 +129,14 @@ class Gateway implements RunningGateway {
     this.#memberships = memberships;
     this.#catalog = catalog;
     this.#sources = sources;
+
+    // What the APIs use. They are created in `start`.
     this.clusters = new GrainCaller({ catalog, schemas, transcoder, limits, turns });
     this.#access = new Access(config.access, catalog);
     this.#unhostedKinds = new UnhostedKinds(config, catalog, schemas);
     this.#state = new StateReader({
-      ...{ config: written, originOf, memberships, clusters: catalog, metrics },
+      // The dashboard shows the configuration as the user wrote it.
+      ...{ config: written, originOf, memberships, catalog, metrics },
       status: () => this.status(),
       doctor: () => this.doctor(),
       nats: () => this.#nats,

@@ -1,6 +1,9 @@
 /** Format of a body. */
 export type ContentType = 'application/json' | 'application/msgpack' | 'application/protobuf';
 
+/** The method of a bare message: the actor receives the message itself instead of a method call. */
+export const BARE_METHOD = '-';
+
 /** Fields that all calls have. */
 export interface CallBase {
   readonly contentType: ContentType;

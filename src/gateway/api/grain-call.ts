@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 import type { CallHeaders } from './call-headers.ts';
-import type { GrainCall } from './cluster-client.ts';
+import { BARE_METHOD, type GrainCall } from './cluster-client.ts';
 
 /**
  * Returns the call of a virtual actor.
@@ -14,7 +14,7 @@ export function grainCall(
   body: Uint8Array,
 ): GrainCall {
   const { membership, messageType, timeoutMs, contentType, accept, passedOn } = headers;
-  if (method === '-' && messageType === undefined) {
+  if (method === BARE_METHOD && messageType === undefined) {
     throw new ProtogateError('BAD_REQUEST', 'method - needs the header Grain-Type with the full name of the message type');
   }
   // Always the same fields in the same order, so that the compiled code that reads a call stays monomorphic.
@@ -23,7 +23,7 @@ export function grainCall(
     kind,
     identity: calledIdentity(identity, headers),
     method,
-    messageType: method === '-' ? messageType : undefined,
+    messageType: method === BARE_METHOD ? messageType : undefined,
     contentType,
     accept,
     body,

@@ -6,8 +6,8 @@ import type { CallOrigin, CallTable } from '../telemetry/call-table.ts';
 import type { ShownCall } from '../telemetry/call-tap.ts';
 import { ObservedCall } from '../telemetry/observed-call.ts';
 import type { TracedCall } from '../telemetry/tracing.ts';
-import type { Admission } from './admission.ts';
 import type { CallCapacity, CallTarget, Permit } from './call-capacity.ts';
+import type { CallLimit } from './call-limit.ts';
 
 /** The outcome of a call that has succeeded. */
 export const OK: Outcome = { code: 'OK' };
@@ -16,6 +16,8 @@ export const OK: Outcome = { code: 'OK' };
 export interface IncomingCall {
   /** The subject of the NATS message, or the path of the HTTP request. */
   readonly source?: string | undefined;
+  /** If defined, the call fails with this error, and takes nothing from the limits. */
+  readonly refusal?: Error | undefined;
   /** Returns the names in the call. */
   read(): CallNames & ShownCall & TracedCall;
   /** Checks the call and the rights of its caller. Returns a promise only if it has to wait, for example for the body. */
@@ -35,7 +37,7 @@ export interface CallPathOptions {
   /** Several paths can share one. @default no limit: a stream limits its messages before they become calls */
   readonly capacity?: CallCapacity;
   /** An additional limit for this path only. It refuses calls before they are read. @default none */
-  readonly admission?: Admission | undefined;
+  readonly limit?: CallLimit | undefined;
 }
 
 /** The way into the actors. Each API, route, stream, offered kind and program has one, and all of its calls pass `run`. */
@@ -53,14 +55,16 @@ export class CallPath {
    * calls keep their order.
    */
   async run(call: IncomingCall): Promise<Outcome> {
-    const { metrics, admission, capacity } = this.#options;
+    const { metrics, limit, capacity } = this.#options;
     const observed = new ObservedCall(metrics, this.table, call.source);
     let isCounted = false;
     let permit: Permit | undefined;
     let outcome: Outcome;
     this.table.inFlight.begin();
     try {
-      admission?.acquire();
+      observed.show(undefined);
+      if (call.refusal !== undefined) throw call.refusal;
+      limit?.acquire();
       isCounted = true;
       const resolved = this.#resolve(call, observed);
       const waiting = call.admit(resolved, observed);
@@ -70,7 +74,7 @@ export class CallPath {
     } catch (thrown) {
       outcome = call.fail(thrown);
     }
-    if (isCounted) admission?.release();
+    if (isCounted) limit?.release();
     if (permit !== undefined) capacity?.release(permit);
     observed.end(outcome);
     this.table.inFlight.end();

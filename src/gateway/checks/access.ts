@@ -1,5 +1,6 @@
 import { toError } from '../../common/errors.ts';
 import { didYouMean } from '../../common/nearest.ts';
+import { BARE_METHOD } from '../api/cluster-client.ts';
 import { type ConfigProblem, inEach } from '../config/problem.ts';
 import type { AccessConfig, GatewayConfig } from '../config/schema.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
@@ -17,7 +18,7 @@ export function findAccessSchemaProblems({ access }: Pick<GatewayConfig, 'access
     const services = kinds.flatMap((kind) => schemas.findService(kind) ?? []);
     if (kinds.length === 0 || services.length < kinds.length) return [];
     const methods = services.flatMap((service) => service.methods.map(({ name }) => name));
-    const unknown = allow.filter((name) => name !== '-' && !methods.includes(name));
+    const unknown = allow.filter((name) => name !== BARE_METHOD && !methods.includes(name));
     return unknown.map((name) => {
       const hint = didYouMean(nearestKind(name, methods), `known methods: ${methods.join(', ')}`);
       return { key: 'allow', message: `${name} is not a method of ${kinds.join(' or ')}${hint}` };

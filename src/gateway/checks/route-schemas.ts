@@ -1,3 +1,4 @@
+import { BARE_METHOD } from '../api/cluster-client.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { RouteConfig } from '../config/schema.ts';
 import { Template } from '../routes/template.ts';
@@ -23,7 +24,7 @@ export function* findSchemaProblems(
   }
   const name = constantOf(kind);
   const rpc = constantOf(method);
-  if (name === undefined || rpc === undefined || rpc === '-') return;
+  if (name === undefined || rpc === undefined || rpc === BARE_METHOD) return;
   const service = schemas.findService(name);
   const problem = findKindProblem(name, schemas, 'add its .proto file to schemas, or set type');
   if (problem !== undefined) yield { key: 'kind', ...problem };

@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.ts';
 import { withRemedy } from '../../common/problem.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
+import { BARE_METHOD } from '../api/cluster-client.ts';
 import { type ConfigProblem, inEach } from '../config/problem.ts';
 import type { GatewayConfig, RouteConfig } from '../config/schema.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
@@ -102,8 +103,8 @@ function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]
 function* methodProblems({ method, type }: RouteConfig): Iterable<ConfigProblem> {
   if (method === undefined && type === undefined) {
     yield { key: 'method', message: 'is required in a route to a kind, unless type is set' };
-  } else if (method === '-' && type === undefined) yield { key: 'type', message: 'is required by method -' };
-  else if (method !== undefined && method !== '-' && type !== undefined) {
+  } else if (method === BARE_METHOD && type === undefined) yield { key: 'type', message: 'is required by method -' };
+  else if (method !== undefined && method !== BARE_METHOD && type !== undefined) {
     yield { key: 'type', message: `is not supported with method ${method}: the schemas define the type for this method` };
   }
 }

@@ -6,19 +6,20 @@ import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member
 import { GrainError } from '../../member/cluster/index.ts';
 import { type Dialect, type GrainErrorInfo, lookupError, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
-import type {
-  ActivationInfo,
-  ActorCall,
-  AnyCall,
-  CallBase,
-  ContentType,
-  GrainCall,
-  GrainReply,
-  KindInfo,
-  KindMethod,
-  MemberInfo,
-  TopicCall,
-  WhereOptions,
+import {
+  type ActivationInfo,
+  type ActorCall,
+  type AnyCall,
+  BARE_METHOD,
+  type CallBase,
+  type ContentType,
+  type GrainCall,
+  type GrainReply,
+  type KindInfo,
+  type KindMethod,
+  type MemberInfo,
+  type TopicCall,
+  type WhereOptions,
 } from '../api/cluster-client.ts';
 import type { CallNames, Clusters, Resolved } from '../api/clusters.ts';
 import { checkNameLengths } from '../api/name-length.ts';
@@ -27,13 +28,11 @@ import type { LimitsConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
-import type { HostedKind, KindCatalog } from './kind-catalog.ts';
+import { AmbiguousKind, type HostedKind, type KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
 import { errorForApis } from './reply-errors.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
 
-/** Method name of a bare message: the actor receives the message itself instead of a method call. */
-const BARE_METHOD = '-';
 const EMPTY_TYPE = 'google.protobuf.Empty';
 const NO_BYTES = new Uint8Array(0);
 /** Maximum total size of the replies that wait for their conversion. */
@@ -107,6 +106,7 @@ export class GrainCaller implements Clusters {
     checkNameLengths({ kind, identity });
     const { membership, kind: fullName } =
       this.#hostOf(resolved) ?? (await this.#whenLocated(kind, only, activate ? this.#limits.requestTimeout : 0, signal));
+    if (resolved !== undefined) checkSameKind(kind, resolved, fullName);
     const { cluster, name } = membership;
     const info = (status: ActivationInfo['status'], pid?: PID): ActivationInfo => ({
       pid: pid === undefined ? null : { address: pid.address, id: pid.id },
@@ -198,6 +198,7 @@ export class GrainCaller implements Clusters {
       if (located === undefined) {
         const startedMs = performance.now();
         located = await this.#whenLocated(call.kind, call.membership, this.#timeoutOf(call), call.signal);
+        checkSameKind(call.kind, resolved, located.kind);
         Object.assign(resolved, this.#catalog.resolve(call));
         call = this.#withRemainingTime(call, startedMs);
       }
@@ -306,11 +307,11 @@ export class GrainCaller implements Clusters {
     return method;
   }
 
-  /** Undefined if the resolved kind cannot be called now. */
+  /** Undefined if the resolved kind cannot be called now, or has moved to another cluster. */
   #hostOf(resolved: Resolved | undefined): HostedKind | undefined {
     if (resolved?.kind === undefined || resolved.membership === undefined) return undefined;
     const membership = this.#catalog.membership(resolved.membership);
-    return membership.cluster.joined ? { membership, kind: resolved.kind } : undefined;
+    return membership.cluster.joined && membership.kinds.hosts(resolved.kind) ? { membership, kind: resolved.kind } : undefined;
   }
 
   /**
@@ -345,6 +346,12 @@ export class GrainCaller implements Clusters {
       throw new ProtogateError('TOO_LARGE', `the body has ${body.length} bytes, limits.maxPayload is ${maxPayload}`);
     this.#inFlight.begin();
   }
+}
+
+/** The access rules have admitted the resolved kind. If the members have changed since, the call must not reach another one. */
+function checkSameKind(name: string, { kind: admitted }: Resolved, kind: string): void {
+  if (admitted === undefined || admitted === kind) return;
+  throw new AmbiguousKind(`${name} meant ${admitted} when the call arrived, and means ${kind} now`, 'use the full name of the kind');
 }
 
 /** The message contains the reason too, because not every caller reads the field `reason`. */

@@ -2,7 +2,7 @@ import { ProtogateError } from '../../common/errors.ts';
 import { didYouMean } from '../../common/nearest.ts';
 import { type Problem, withRemedy } from '../../common/problem.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
-import type { KindDescription, KindInfo, MemberInfo } from '../api/cluster-client.ts';
+import { BARE_METHOD, type KindDescription, type KindInfo, type MemberInfo } from '../api/cluster-client.ts';
 import type { CallNames, Resolved } from '../api/clusters.ts';
 import { escapeToken } from '../nats/subject.ts';
 import { nearestKind } from '../schemas/kind-problem.ts';
@@ -109,7 +109,8 @@ export class KindCatalog {
     const found = this.named(name, only);
     const first = found[0];
     const kind = found.length === 1 || found.every((other) => other.kind === first?.kind) ? first?.kind : undefined;
-    const service = kind === undefined || method === undefined || method === '-' ? undefined : this.#schemas.current.findService(kind);
+    const service =
+      kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.#schemas.current.findService(kind);
     return {
       isKnown: first !== undefined,
       kind,

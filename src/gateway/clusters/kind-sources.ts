@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RECOVERY_MS } from '../api/readiness.ts';
+import { ConfigError } from '../config/index.ts';
 import type { KindSource, Need } from './kind-source.ts';
 
 /** Something that becomes available in the background. */
@@ -27,14 +28,15 @@ export class KindSources {
   /**
    * Resolves when all needs are met, or RECOVERY_MS after a part has failed. Rejects if the gateway is closed before.
    * @param onChange called each time a need is met, also after this method has resolved
+   * @throws ConfigError if a needed part is not configured
    */
   async prepare(parts: Readonly<Record<Need, Part | undefined>>, onChange: () => void): Promise<void> {
     const needs = [...new Set(this.all.flatMap(({ needs = [] }) => needs))];
+    const absent = needs.filter((need) => parts[need] === undefined);
+    if (absent.length > 0) throw new ConfigError(absent.map((key) => ({ key, message: 'is required by a kind that the gateway hosts' })));
     const met = needs.map(async (need) => {
       this.#missing.add(need);
-      // A part that is not configured never becomes available.
-      if (parts[need] === undefined) return;
-      await parts[need].ready();
+      await parts[need]?.ready();
       this.#missing.delete(need);
       onChange();
     });

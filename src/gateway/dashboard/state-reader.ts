@@ -20,7 +20,7 @@ export interface StateReaderOptions {
   /** Undefined if the gateway was started without it. */
   readonly originOf: LoadedConfig['originOf'] | undefined;
   readonly memberships: readonly Membership[];
-  readonly clusters: Pick<ClusterClient, 'kinds' | 'members'>;
+  readonly catalog: Pick<ClusterClient, 'kinds' | 'members'>;
   readonly status: () => ReadinessReport;
   readonly doctor: () => Promise<DoctorReport>;
   readonly metrics: Pick<CallMetrics, 'inFlight' | 'byMethod'>;
@@ -54,10 +54,10 @@ export class StateReader {
   #costMs = 0;
 
   constructor(options: StateReaderOptions) {
-    const { memberships, clusters } = options;
+    const { memberships, catalog } = options;
     this.#options = options;
     const listed = (name: string) =>
-      clusters
+      catalog
         .members()
         .filter(({ membership }) => membership === name)
         .map(({ id, address, self, kinds, offeredKinds }) => ({ id, address, self, kinds, offeredKinds }));
@@ -118,14 +118,14 @@ export class StateReader {
   }
 
   #kinds(): readonly KindState[] {
-    const { clusters, memberships } = this.#options;
+    const { catalog, memberships } = this.#options;
     const counts = new Map(
       memberships.map(({ name, cluster }) => [
         name,
         new Map(cluster.members.map((member) => [addressOf(member), cluster.newsOf(member.id)?.actorCount ?? {}])),
       ]),
     );
-    return clusters.kinds().map(({ methods, ...info }) => {
+    return catalog.kinds().map(({ methods, ...info }) => {
       const activations = info.members.flatMap((address) => {
         const actorCount = counts.get(info.membership)?.get(address) ?? {};
         return Object.hasOwn(actorCount, info.kind) ? [[address, actorCount[info.kind] as number]] : [];

@@ -4,7 +4,7 @@ import { ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import type { Context } from '../../member/actor/index.ts';
 import { type ClusterKind, codedError, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
-import { Admission } from '../calls/admission.ts';
+import { CallLimit } from '../calls/call-limit.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import {
   type ErrorReason,
@@ -61,14 +61,14 @@ const failure: (reason: Reason, text: string, cause?: unknown) => GrainError = c
 class NatsMethods implements GrainMethods<typeof Nats> {
   readonly #options: NatsKindOptions;
   readonly #subjects: OutgoingSubjects;
-  readonly #admission: Admission;
+  readonly #limit: CallLimit;
   readonly #window: PublishWindow;
 
   constructor(options: NatsKindOptions) {
     const { allow, prefix, programSubjects, limits } = options;
     this.#options = options;
     this.#subjects = new OutgoingSubjects(allow, prefix, programSubjects);
-    this.#admission = new Admission({ maxInFlight: limits.inFlight, setting: 'limits.inFlight' });
+    this.#limit = new CallLimit({ maxInFlight: limits.inFlight, setting: 'limits.inFlight' });
     this.#window = new PublishWindow({ maxBytes: limits.maxOutbox, setting: 'limits.maxOutbox' });
   }
 
@@ -137,13 +137,13 @@ class NatsMethods implements GrainMethods<typeof Nats> {
         throw failure('NOT_CONNECTED', 'the gateway has no connection to NATS; the message was not sent');
       }
       this.#window.makeRoom(bytes);
-      this.#admission.acquire();
+      this.#limit.acquire();
       try {
         const reply = await send(socket, headers, () => this.#window.confirm(socket, bytes));
         calls.inc({ method, code: 'OK' });
         return reply;
       } finally {
-        this.#admission.release();
+        this.#limit.release();
       }
     } catch (thrown) {
       const error = failureOf(thrown, message.subject, socket);

@@ -6,8 +6,8 @@ import { unlessAborted } from '../../common/waiting.ts';
 import type { AnyCall } from '../api/cluster-client.ts';
 import type { Clusters } from '../api/clusters.ts';
 import { type PartStatus, RECOVERY_MS } from '../api/readiness.ts';
-import { Admission } from '../calls/admission.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
+import { CallLimit } from '../calls/call-limit.ts';
 import type { Turns } from '../calls/turns.ts';
 import { filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';
@@ -251,7 +251,7 @@ function bridgeOf(
   config: RouteConfig,
   access: Access,
   { ignoreCase }: Transcoder,
-): Pick<RequestBridgeOptions, 'subject' | 'callOf' | 'errorReplies' | 'contentType' | 'admission' | 'admit'> {
+): Pick<RequestBridgeOptions, 'subject' | 'callOf' | 'errorReplies' | 'contentType' | 'limit' | 'admit'> {
   const { pattern, contentType, callOf } = compileRoute(config, config.subject, ignoreCase);
   const { inFlight = Number.POSITIVE_INFINITY, rate, errorReplies } = config;
   return {
@@ -259,7 +259,7 @@ function bridgeOf(
     callOf,
     errorReplies,
     contentType,
-    admission: new Admission({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate !== undefined && { rate }) }),
+    limit: new CallLimit({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate !== undefined && { rate }) }),
     admit: access.restricts ? access.admitNats.bind(access) : undefined,
   };
 }

@@ -31,10 +31,10 @@ const CANCELLED: Outcome = { code: 'CANCELLED' };
 /** The call of one NATS message. A request gets exactly one reply, a plain publish gets none. */
 export class NatsCall implements IncomingCall {
   readonly source: string;
+  readonly refusal: ProtogateError | undefined;
   readonly #context: NatsCallContext;
   /** Undefined when no reply is expected or allowed. */
   readonly #replySubject: string | undefined;
-  readonly #rejection: ProtogateError | undefined;
   /** Both are undefined after the call was sent, so that the memory of the body can be freed before the reply arrives. */
   #message: Message | undefined;
   #call: AnyCall | undefined;
@@ -42,26 +42,24 @@ export class NatsCall implements IncomingCall {
   /** Full name of a hosted kind. Empty until it is known. */
   #kind = '';
 
-  /** @param rejection if defined, the call fails with this error before it is read */
-  constructor(context: NatsCallContext, message: Message, rejection?: ProtogateError) {
+  constructor(context: NatsCallContext, message: Message, refusal?: ProtogateError) {
     const { subject, reply } = message;
     this.source = subject;
     this.#context = context;
     this.#message = message;
     this.#headers = context.noHeaders;
-    this.#rejection = rejection;
+    this.refusal = refusal;
     // Messages of a push consumer get no reply, because a message on their reply subject would acknowledge them.
     if (!reply || reply.startsWith('$JS.ACK.')) return;
     if (context.replies.allows(reply)) this.#replySubject = reply;
     else
-      this.#rejection = new ProtogateError(
+      this.refusal = new ProtogateError(
         'DENIED',
         `the reply subject ${reply} is not allowed (nats.inboxPrefixes); the caller gets no reply`,
       );
   }
 
   read(): AnyCall {
-    if (this.#rejection !== undefined) throw this.#rejection;
     const { callOf, contentType, maxPayloadBytes } = this.#context;
     const message = this.#message as Message;
     if (message.headers) this.#headers = readMessageHeaders(message.headers, contentType);

@@ -6,8 +6,8 @@ import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts'
 import type { AnyCall, ContentType } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { PartStatus } from '../api/readiness.ts';
-import type { Admission } from '../calls/admission.ts';
 import type { CallCapacity } from '../calls/call-capacity.ts';
+import type { CallLimit } from '../calls/call-limit.ts';
 import { CallPath } from '../calls/call-path.ts';
 import type { Turns } from '../calls/turns.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
@@ -41,7 +41,7 @@ export interface RequestBridgeOptions {
   /** Limits the calls in flight, for all bridges together. */
   readonly capacity: CallCapacity;
   /** An additional limit for this bridge only. */
-  readonly admission?: Admission;
+  readonly limit?: CallLimit;
   /** Distributes large messages over turns of the event loop. */
   readonly turns: Turns;
   /** Messages with the same key stay in order. @default all messages have the same key */
@@ -78,7 +78,7 @@ export class RequestBridge {
   #turn: Promise<void> | undefined;
 
   constructor(options: RequestBridgeOptions) {
-    const { subject, clusters, capacity, admission, contentType, metrics = new CallMetrics(), logger, now } = options;
+    const { subject, clusters, capacity, limit, contentType, metrics = new CallMetrics(), logger, now } = options;
     this.#context = {
       ...options,
       replies: options.replies ?? new ReplySubjects(),
@@ -86,9 +86,9 @@ export class RequestBridge {
       noHeaders: contentType === undefined ? NO_HEADERS : noHeaders(contentType),
       replyHeaders: new ReplyHeaders(),
       endOfTurn: () => this.#endOfTurn(),
-      log: (event, detail) => limited(logger, `nats call ${event}`, detail, now && { nowMs: now() }),
+      log: (event, detail) => limited(logger, `nats call ${event} ${subject}`, detail, now && { nowMs: now() }),
     };
-    this.#path = new CallPath({ origin: { door: 'nats' }, metrics, kinds: clusters, capacity, admission });
+    this.#path = new CallPath({ origin: { door: 'nats' }, metrics, kinds: clusters, capacity, limit });
     this.#largeMessages = new LargeMessages({
       turns: options.turns,
       keyOf: options.keyOf ?? (() => ''),
@@ -136,8 +136,8 @@ export class RequestBridge {
     else this.#batcher.add(message);
   }
 
-  #call(message: Message, rejection?: ProtogateError): void {
-    void this.#path.run(new NatsCall(this.#context, message, rejection));
+  #call(message: Message, refusal?: ProtogateError): void {
+    void this.#path.run(new NatsCall(this.#context, message, refusal));
   }
 
   /** Rejects a message at the lowest cost. To read and reject each message separately, this process would need all of its time. */
@@ -152,8 +152,8 @@ export class RequestBridge {
 
   /** Whether the message would be accepted now. Returns false if the message would fail with SHED. */
   #hasRoom(message: Message): boolean {
-    const { clusters, callOf, contentType, keyOf, admission, capacity, noHeaders } = this.#context;
-    if (admission?.hasRoom === false) return false;
+    const { clusters, callOf, contentType, keyOf, limit, capacity, noHeaders } = this.#context;
+    if (limit?.hasRoom === false) return false;
     // Without keys, the messages for all actors are in one queue, and one hanging actor must not block it.
     if (keyOf === undefined) return true;
     try {

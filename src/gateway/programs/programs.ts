@@ -9,6 +9,7 @@ import type { Membership } from '../clusters/membership.ts';
 import type { ProgramConfig } from '../config/index.ts';
 import { type NatsConnection, Requester } from '../nats/index.ts';
 import { NatsStore } from '../nats/nats-store.ts';
+import type { CallOrigin } from '../telemetry/call-table.ts';
 import { Program } from './program.ts';
 import { ProgramActor, type ProgramKind } from './program-actor.ts';
 
@@ -27,6 +28,7 @@ interface HostedProgram {
 export class Programs implements KindSource {
   readonly needs: readonly Need[] = [];
   readonly #context: SourceContext;
+  readonly #origin: CallOrigin;
   /** An entry keeps its kinds, because a change of kinds means joining the cluster again. */
   readonly #hosted = new Map<ProgramConfig, HostedProgram>();
   /** The memberships that are about to leave. */
@@ -39,8 +41,13 @@ export class Programs implements KindSource {
   #requester: Requester | undefined;
 
   constructor(context: SourceContext) {
-    const { config, schemas, catalog } = context;
+    const { config, schemas, catalog, metrics } = context;
     this.#context = context;
+    this.#origin = metrics.newOrigin(
+      'protogate_program_call_duration_seconds',
+      'Time from a call of a program to its reply, with the waiting time and the state; _count is the number of calls.',
+      { 'messaging.system': 'nats' },
+    );
     if (config.programs.length === 0) return;
     this.needs = ['schemas', 'nats'];
     // The schema of a program can be added to the bucket later.
@@ -106,7 +113,7 @@ export class Programs implements KindSource {
     const program = new Program({ config: entry, cluster, dialect, limits, schemas, transcoder, turns, requester });
     const resolved = { isKnown: true, kind: name, membership: entry.in, method: undefined };
     const path = new CallPath({
-      origin: { door: 'program' },
+      origin: this.#origin,
       metrics,
       kinds: { resolve: () => resolved },
       // Each program has its own capacity, so that one without replies does not block others.

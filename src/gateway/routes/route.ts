@@ -1,15 +1,12 @@
 import { ProtogateError } from '../../common/errors.ts';
 import type { CallHeaders } from '../api/call-headers.ts';
-import type { AnyCall, CallBase, ContentType } from '../api/cluster-client.ts';
+import { type AnyCall, BARE_METHOD, type CallBase, type ContentType } from '../api/cluster-client.ts';
 import type { RouteConfig } from '../config/schema.ts';
 import type { Message } from '../nats/index.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { BodyTemplate } from './body-template.ts';
 import { RoutedMessage } from './routed-message.ts';
 import { Template } from './template.ts';
-
-/** Method name of a bare message: the actor receives a message of the route's `type` instead of a method call. */
-const BARE_METHOD = '-';
 
 /** Converts NATS messages to calls. Compiled from a route of the configuration (docs/nats-operating.md). */
 export interface Route {

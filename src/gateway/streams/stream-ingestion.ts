@@ -280,11 +280,14 @@ export class StreamIngestion {
   }
 
   #parseCall({ message, sequence }: Delivery): AnyCall {
-    const { callOf, contentType, stream } = this.#options;
+    const { clusters, callOf, contentType, admit, stream } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
-    return { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
+    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
+    // Also before each attempt. But a denied message must not wait in the queue of its actor, where it would keep other messages out.
+    admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
+    return call;
   }
 
   #start(delivery: Delivery): void {

@@ -5,7 +5,7 @@ import { readGauge } from './metrics.ts';
 import { readHistogram } from './series-histogram.ts';
 import type { Tracing } from './tracing.ts';
 
-/** Programs are left out, because their callers have often passed another of these before. */
+/** Sources are left out, because their calls have often passed one of these before. */
 const REQUEST_DOORS: readonly Door[] = ['nats', 'http', 'stream', 'federation'];
 
 /** The calls of a gateway: the tables of all its call paths, their metrics, and the tap. */
@@ -14,21 +14,17 @@ export class CallMetrics {
   /** Undefined without traces. */
   readonly tracing: Tracing | undefined;
   readonly lost: Counter<'kind' | 'code'>;
+  readonly #registry: Registry;
   readonly #tables: CallTable[] = [];
 
   constructor(registry = new Registry(), tracing?: Tracing) {
+    this.#registry = registry;
     this.tracing = tracing;
     readHistogram(
       registry,
       'protogate_request_duration_seconds',
       'Time from a request to its reply; _count is the number of requests.',
-      () => this.#series(({ door, memberships, name }) => (door === 'program' ? undefined : [{ door, kind: name }, memberships])),
-    );
-    readHistogram(
-      registry,
-      'protogate_program_call_duration_seconds',
-      'Time from a call of a program to its reply, with the waiting time and the state; _count is the number of calls.',
-      () => this.#series(({ door, to, name }) => (door === 'program' ? [{ membership: to, kind: name }] : undefined)),
+      () => this.#series(({ door, memberships, name }) => (door === 'source' ? undefined : [{ door, kind: name }, memberships])),
     );
     this.lost = new Counter({
       name: 'protogate_lost_messages_total',
@@ -42,6 +38,17 @@ export class CallMetrics {
       labelNames: ['door'],
       read: () => REQUEST_DOORS.map((door) => [{ door }, this.#inFlightAt(door)]),
     });
+  }
+
+  /**
+   * Returns the origin for the call paths of a source of kinds. Their calls do not count as requests. They have a histogram of their own, in
+   * seconds, with the labels `membership`, `kind` and `code`. Call it once for each name.
+   */
+  newOrigin(name: string, help: string, spanAttributes: Labels = {}): CallOrigin {
+    readHistogram(this.#registry, name, help, () =>
+      this.#series((row) => (row.metric === name ? [{ membership: row.to, kind: row.name }] : undefined)),
+    );
+    return { door: 'source', metric: name, spanAttributes };
   }
 
   /** Creates the table of a call path. */
@@ -85,5 +92,5 @@ type Labels = Readonly<Record<string, string>>;
 
 /** How the dashboard and the tap name the callers: the door, or their membership. Undefined for requests that they do not show. */
 export function sideOf({ door, memberships, isLookup }: CallOrigin): string | undefined {
-  return door === 'program' || isLookup ? undefined : (memberships?.from ?? door);
+  return door === 'source' || isLookup ? undefined : (memberships?.from ?? door);
 }

@@ -1,17 +1,21 @@
 import { detached } from '../../common/excerpt.ts';
 import { InFlight } from '../../common/in-flight.ts';
+import { BARE_METHOD } from '../api/cluster-client.ts';
 import type { Resolved } from '../api/clusters.ts';
 import { MAX_KINDS } from '../api/max-kinds.ts';
 import { CallCounts } from './call-counts.ts';
 
-/** Where calls come from: the value of the label `door`. `federation` and `program` are calls of members to actors of this gateway. */
-export type Door = 'nats' | 'http' | 'stream' | 'federation' | 'program';
+/** Where calls come from: the value of the label `door`. `federation`: a member of another cluster. `source`: see `CallMetrics.newOrigin`. */
+export type Door = 'nats' | 'http' | 'stream' | 'federation' | 'source';
 
 /** What all calls of one table have in common. */
 export interface CallOrigin {
   readonly door: Door;
   /** For `federation`: the names of the memberships of the callers and of the actors. */
   readonly memberships?: { readonly from: string; readonly to: string };
+  /** For `source`: the name of the metric, and further attributes of the spans. */
+  readonly metric?: string;
+  readonly spanAttributes?: Readonly<Record<string, string>>;
   /** True if the requests only find an actor, and do not call it. */
   readonly isLookup?: boolean;
 }
@@ -78,7 +82,7 @@ export class CallTable {
 /** For a method that no schema defines. */
 function labelOf(method: string | undefined): string {
   if (method === undefined) return '';
-  return method === '-' ? '-' : UNKNOWN;
+  return method === BARE_METHOD ? BARE_METHOD : UNKNOWN;
 }
 
 /** Adds up the rows that have the same labels. @param labelsOf returns undefined to leave a row out */

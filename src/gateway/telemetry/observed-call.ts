@@ -29,17 +29,16 @@ export class ObservedCall {
     this.#metrics = metrics;
     this.#table = table;
     this.#source = source;
-    this.show(undefined);
   }
 
   /** Call it when the call was read. Begins the span. */
   identify(call: ShownCall & TracedCall, resolved: Resolved): void {
-    const { door, isLookup } = this.#table.origin;
+    const { origin } = this.#table;
     this.kind = call.kind;
     this.method = call.method;
     this.#resolved = resolved;
     this.show(call);
-    if (!isLookup) this.#span = this.#metrics.tracing?.start(door, call, this.#source);
+    if (!origin.isLookup) this.#span = this.#metrics.tracing?.start(origin, call, this.#source);
   }
 
   /** Viewers see the names and the body of this call when it has ended. */

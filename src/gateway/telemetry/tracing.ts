@@ -12,7 +12,7 @@ import {
 } from '@opentelemetry/api';
 import { VERSION } from '../../common/version.ts';
 import type { OutcomeCode } from './call-counts.ts';
-import type { Door } from './call-table.ts';
+import type { CallOrigin } from './call-table.ts';
 
 /** The parts of a call that its span shows. */
 export interface TracedCall {
@@ -39,7 +39,7 @@ export class Tracing {
   }
 
   /** @param source the subject of the NATS message, or the path of the HTTP request */
-  start(door: Door, call: TracedCall, source: string | undefined): CallSpan {
+  start({ door, spanAttributes = {} }: CallOrigin, call: TracedCall, source: string | undefined): CallSpan {
     const active = context.active();
     switch (door) {
       case 'http':
@@ -54,9 +54,9 @@ export class Tracing {
         const attributes = { 'messaging.system': 'nats', 'messaging.destination.name': source };
         return this.#start(call, door === 'stream' ? SpanKind.CONSUMER : SpanKind.SERVER, attributes);
       }
-      case 'program':
+      case 'source':
         // The parent is the span of the message that the actor handles.
-        return this.#start(call, SpanKind.CLIENT, { 'messaging.system': 'nats' }, active);
+        return this.#start(call, SpanKind.CLIENT, spanAttributes, active);
     }
   }
 

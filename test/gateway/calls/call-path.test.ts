@@ -4,8 +4,8 @@ import { Registry } from 'prom-client';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { deferred } from '../../../src/common/waiting.ts';
 import type { CallNames } from '../../../src/gateway/api/clusters.ts';
-import { Admission } from '../../../src/gateway/calls/admission.ts';
 import { CallCapacity } from '../../../src/gateway/calls/call-capacity.ts';
+import { CallLimit } from '../../../src/gateway/calls/call-limit.ts';
 import { CallPath, failure, type IncomingCall, OK } from '../../../src/gateway/calls/call-path.ts';
 import type { Outcome } from '../../../src/gateway/telemetry/call-counts.ts';
 import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
@@ -28,7 +28,7 @@ function open() {
     metrics: new CallMetrics(registry),
     kinds: { resolve: (names: CallNames) => step('resolve', resolveIn(['shop.Order'], names)) },
     capacity: new CallCapacity({ maxCalls: 1, maxBytes: 100 }),
-    admission: new Admission({ maxInFlight: 2, setting: 'inFlight' }),
+    limit: new CallLimit({ maxInFlight: 2, setting: 'inFlight' }),
   });
   const call = (reply: Promise<Outcome> = Promise.resolve(OK)): IncomingCall => ({
     read: () => step('read', { kind: 'Order', headers: undefined }),
@@ -78,4 +78,22 @@ it('a call holds its capacity until it has ended, and the limit of the path refu
   assert.equal(await first, OK);
   body.resolve();
   assert.equal(await second, OK);
+});
+
+it('a call that is refused before it is read takes nothing from the rate', async () => {
+  const { call, steps } = open();
+  const limit = new CallLimit({ maxInFlight: 10, setting: 'inFlight', rate: 1, now: () => 0 });
+  const kinds = { resolve: (names: CallNames) => resolveIn(['shop.Order'], names) };
+  const path = new CallPath({ origin: { door: 'nats' }, metrics: new CallMetrics(), kinds, limit });
+  assert.equal((await path.run({ refusal: new ProtogateError('DENIED', 'no'), ...call() })).code, 'DENIED');
+  assert.deepEqual(steps, ['fail']);
+  assert.equal(await path.run(call()), OK);
+});
+
+it('the calls of a source have their own histogram, and do not count as requests', async () => {
+  const registry = new Registry();
+  const metrics = new CallMetrics(registry);
+  const kinds = { resolve: (names: CallNames) => resolveIn(['shop.Order'], names) };
+  await new CallPath({ origin: metrics.newOrigin('echo_seconds', 'Echoes.'), metrics, kinds }).run(open().call());
+  assert.deepEqual((await registry.metrics()).match(/.*_count\{.*/g), ['echo_seconds_count{membership="m",kind="Order",code="OK"} 1']);
 });

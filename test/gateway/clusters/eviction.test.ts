@@ -102,6 +102,7 @@ describe('a gateway', () => {
       peer.cancel();
     }
     await eventually(() => answers > 0);
+    assert.ok(gateway.status().ready);
     assert.equal(self(gateway)?.id, id);
   });
 });

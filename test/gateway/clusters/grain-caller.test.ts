@@ -225,6 +225,32 @@ it('a name keeps its meaning while the gateway joins a cluster again', async () 
   await assert.rejects(clusters.where('Order', 'i'), { code: 'UNREACHABLE', message: 'go: not a member yet' });
 });
 
+it('a call follows its kind to another cluster, but never reaches another kind than the one that was admitted', async () => {
+  const reached: string[] = [];
+  const memberships = [hosting('a', ['shop.Order']), hosting('b', [])].map((each) => ({
+    ...{ ...each, canReceive: () => true, dialect: dialects.go },
+    request: async (_: string, kind: string) => {
+      reached.push(`${each.name} ${kind}`);
+      return new EncodedMessage('google.protobuf.Empty', new Uint8Array(0));
+    },
+  }));
+  const schemas = { current: Schemas.load([]) };
+  const clusters = callerOf(memberships, schemas, new Transcoder(schemas), { maxPayload: 10, requestTimeout: 1000 } as LimitsConfig);
+  const form = 'application/protobuf';
+  const names = { kind: 'Order', identity: 'i', method: '-', messageType: 'google.protobuf.Empty' };
+  const call = { ...names, body: new Uint8Array(0), contentType: form, accept: form, headers: {} } as const;
+  const [moved, replaced] = [clusters.resolve(call), clusters.resolve(call)];
+  memberships[0]!.kinds = hosting('a', []).kinds;
+  memberships[1]!.kinds = hosting('b', ['shop.Order']).kinds;
+  await clusters.call(call, moved);
+  assert.equal(moved.membership, 'b');
+  memberships[1]!.kinds = hosting('b', ['shop.Order', 'Order']).kinds;
+  const refused = { code: 'UNREACHABLE', message: /^Order meant shop\.Order when the call arrived, and means Order now/ };
+  await assert.rejects(clusters.call(call, replaced), refused);
+  await assert.rejects(clusters.where('Order', 'i', {}, replaced), refused);
+  assert.deepEqual(reached, ['b shop.Order']);
+});
+
 it('waits until this process is a member, and counts the time of the wait', async () => {
   const deadlines: number[] = [];
   const noReply = async (options: { timeoutMs: number }): Promise<never> => {

@@ -50,3 +50,8 @@ it('a membership hosts the kinds of any source as soon as its needs are met, and
   await eventually(() => assert.deepEqual([membership.kinds.kinds.toSorted(), status().ready], [['Late', 'Plain'], true]));
   assert.deepEqual(drained, [true]);
 });
+
+it('the start fails if a source needs a part that is not configured', async () => {
+  const sources = new KindSources([{ kindsIn: kindsIn('Late'), needs: ['nats'] }]);
+  await assert.rejects(sources.prepare({ schemas: undefined, nats: undefined }, assert.fail), { message: /^nats: is required/ });
+});

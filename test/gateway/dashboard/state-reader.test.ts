@@ -25,7 +25,7 @@ function open(t: TestContext) {
     ...{ config: {}, originOf: undefined, status: () => ({ memberships: {} }), doctor: async () => ({}), nats: () => undefined },
     ...{ metrics: { inFlight: 0, byMethod: [] } },
     memberships: [{ name: 'm', dialect: { name: 'csharp' }, cluster, watch: () => () => {} }],
-    clusters: { kinds, members: () => [] },
+    catalog: { kinds, members: () => [] },
   };
   return { clock, reader: new StateReader(options as unknown as StateReaderOptions) };
 }

@@ -6,14 +6,18 @@ import type { Subject } from '../../../src/gateway/doctor/check.ts';
 import { examine } from '../../../src/gateway/doctor/doctor.ts';
 import { kindChecks } from '../../../src/gateway/doctor/kinds.ts';
 import { logChecks } from '../../../src/gateway/doctor/log.ts';
-import { hosting } from '../kinds.ts';
+import { catalogOf, hosting } from '../kinds.ts';
 
 /** Title and remedy of `--probe Order/1`, if the lookup has this result. */
 async function probe(result: object, kinds = ['Order']) {
   const hosted = hosting('dotnet', kinds);
   const memberships = [{ ...hosted, cluster: { ...hosted.cluster, get: async () => result } }];
-  const schemas = { current: { findService: () => undefined } };
-  const subject = { config: { programs: [] }, memberships, schemas, probe: { kind: 'Order', identity: '1' } } as unknown as Subject;
+  const subject = {
+    config: { programs: [] },
+    memberships,
+    catalog: catalogOf(memberships),
+    probe: { kind: 'Order', identity: '1' },
+  } as unknown as Subject;
   const checks = kindChecks.filter(({ code }) => code === 'PG402');
   const [found] = (await examine(subject, checks)).checks;
   return [found?.title, found?.remedy];

@@ -26,6 +26,8 @@ export class MemoryClient implements Clusters {
       case 'Fail':
         throw new ProtogateError('GRAIN_FAILED', 'the grain rejected the call');
       case 'FailLater':
+        // The API replies to a tell after one turn.
+        await nextTurn();
         await nextTurn();
         throw new ProtogateError('GRAIN_FAILED', 'the grain rejected the call');
       case 'Slow':

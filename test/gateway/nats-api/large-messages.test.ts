@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import type { Msg } from 'nats';
 import { silentLogger } from '../../../src/common/logger.ts';
-import { Admission } from '../../../src/gateway/calls/admission.ts';
+import { CallLimit } from '../../../src/gateway/calls/call-limit.ts';
 import { LARGE_BODY_BYTES, Turns } from '../../../src/gateway/calls/turns.ts';
 import type { NatsConnection } from '../../../src/gateway/nats/client/connection.ts';
 import { actorReader } from '../../../src/gateway/nats-api/grain-calls.ts';
@@ -152,7 +152,7 @@ describe('large messages', () => {
     } as unknown as NatsConnection;
     const clusters = { call: () => assert.fail(), tell: () => turn() as Promise<void>, resolve: resolveIn.bind(undefined, ['shop.Order']) };
     const ofActors = { keyOf: actorReader('grain'), maxInFlight: 20 };
-    const ofRoute = { admission: new Admission({ maxInFlight: 20, setting: 'inFlight of the route' }) };
+    const ofRoute = { limit: new CallLimit({ maxInFlight: 20, setting: 'inFlight of the route' }) };
     for (const options of [ofActors, ofRoute]) {
       const bridge = grainBridge({ connection, clusters, logger: silentLogger, ...options });
       bridge.start();

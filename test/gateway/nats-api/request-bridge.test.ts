@@ -570,3 +570,17 @@ test('a client that sends more calls than the gateway can read gets SHED for the
   await bridge.drain();
   assert.equal(codes.get('OK'), 32 + 8192);
 });
+
+test('the lost messages of one route do not suppress the log lines of another', async () => {
+  const logger = recordingLogger();
+  for (const subject of ['a', 'b']) {
+    const subscribe = (_: string, receive: (message: Message) => void) => receive({ subject, data: empty });
+    grainBridge({ connection: { subscribe } as unknown as NatsConnection, clusters: new EchoClient(), logger, subject }).start();
+  }
+  await eventually(() =>
+    assert.deepEqual(
+      logger.lines.map(({ fields }) => fields['subject']),
+      ['a', 'b'],
+    ),
+  );
+});

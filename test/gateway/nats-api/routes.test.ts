@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type NatsConnection as Client, connect, headers, type Msg } from 'nats';
-import { Admission } from '../../../src/gateway/calls/admission.ts';
+import { CallLimit } from '../../../src/gateway/calls/call-limit.ts';
 import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { AccessConfig, RouteConfig } from '../../../src/gateway/config/index.ts';
@@ -45,7 +45,7 @@ describe('routes over NATS', () => {
       callOf,
       contentType,
       capacity: capacityOf(),
-      admission: new Admission({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate && { rate }) }),
+      limit: new CallLimit({ maxInFlight: inFlight, setting: 'inFlight of the route', ...(rate && { rate }) }),
       turns: new Turns(),
       admit: access.admitNats.bind(access),
       logger: recordingLogger(),

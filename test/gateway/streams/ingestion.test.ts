@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { AckPolicy, nanos, StorageType } from 'nats';
+import { deferred } from '../../../src/common/waiting.ts';
+import type { AnyCall } from '../../../src/gateway/api/cluster-client.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { elapse } from '../../elapse.ts';
 import { fail, StreamClient, StreamRig } from './stream-rig.ts';
@@ -309,6 +311,19 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     await handled(rig);
     assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 1);
     assert.equal(clusters.calls.length, 1);
+  });
+
+  it('does not let denied messages wait behind a busy actor, where they would keep other messages out', async (t) => {
+    const rig = await StreamRig.forTest(t);
+    const busy = deferred();
+    const clusters = new StreamClient((_, text) => (text === 'slow' ? busy.promise : undefined));
+    const admit = (_: string, { body }: AnyCall) => (Buffer.from(body).toString() === 'denied' ? fail('DENIED') : undefined);
+    await rig.open({ clusters, admit, ordered: true, maxInFlight: 4, deadLetter: 'ORDERS_DLQ' });
+    for (const text of ['slow', ...Array(10).fill('denied')]) await rig.publish('a', text);
+    await rig.publish('b', 'allowed');
+    await eventually(() => assert.deepEqual(clusters.textsOf('b'), ['allowed'])).finally(busy.resolve);
+    await handled(rig);
+    assert.deepEqual(clusters.textsOf('a'), ['slow']);
   });
 
   it('without a dead-letter stream, gives up messages that cannot be handled, and logs and counts them', async (t) => {

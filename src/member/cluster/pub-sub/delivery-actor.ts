@@ -1,6 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { ByteBudget } from '../../../common/byte-budget.ts';
 import type { ProtogateError } from '../../../common/errors.ts';
+import { within } from '../../../common/waiting.ts';
 import {
   type Actor,
   ActorProcess,
@@ -144,9 +145,10 @@ export class DeliveryActor implements Actor {
       // A request that finds the location in the cache would overtake one that still waits for it. So all batches wait in the same way.
       const lookup = this.#lookups.get(key) ?? this.#deps.cluster.get(identity, kind).finally(() => this.#lookups.delete(key));
       this.#lookups.set(key, lookup);
-      await lookup;
+      const deadlineMs = performance.now() + SUBSCRIBER_TIMEOUT_MS;
+      await within(lookup, SUBSCRIBER_TIMEOUT_MS);
       const message = new PubSubAutoRespondBatch(batch);
-      const reply = await this.#deps.cluster.request(identity, kind, message, { timeoutMs: SUBSCRIBER_TIMEOUT_MS });
+      const reply = await this.#deps.cluster.request(identity, kind, message, { timeoutMs: Math.max(1, deadlineMs - performance.now()) });
       return reply instanceof PublishResponse ? DeliveryStatus.Delivered : DeliveryStatus.OtherError;
     } catch (error) {
       return statusOf(error);

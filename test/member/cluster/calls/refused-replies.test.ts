@@ -7,6 +7,7 @@ import { HelloClient, HelloGrainBase } from '../../../../demo/gen/hello_grain.ts
 import type { HelloRequest } from '../../../../demo/gen/hello_pb.ts';
 import type { ProtogateError } from '../../../../src/common/errors.ts';
 import { silentLogger } from '../../../../src/common/logger.ts';
+import { type Deferred, deferred } from '../../../../src/common/waiting.ts';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { type Context, EncodedMessage, PID, Props, Stopping } from '../../../../src/member/actor/index.ts';
 import { Cluster, type ClusterKind, type Member, type ProviderFactory, type ProviderStart } from '../../../../src/member/cluster/index.ts';
@@ -21,11 +22,15 @@ class LargeReplyGrain extends HelloGrainBase {
   }
 }
 
+/** The next call of a ReentrantGrain resolves `started`, and then waits for `end`. */
+let held: { readonly started: Deferred; readonly end: Deferred } | undefined;
+
 class ReentrantGrain extends HelloGrainBase {
   static override readonly kindNames = 'Reentrant';
   static override readonly reentrant = true;
   async sayHello() {
-    await nextTurn();
+    held?.started.resolve();
+    await (held?.end.promise ?? nextTurn());
     return { message: 'x'.repeat(TOO_LARGE_BYTES) };
   }
 }
@@ -126,10 +131,17 @@ for (const name of ['csharp', 'go'] as const) {
     it('fails the call of a reentrant grain, also if the grain stops before the method ends', async () => {
       const call = grain.encodeCall(0, '', new Uint8Array());
       assert.equal((await errorOf('Roger', 'Reentrant', call)).reason, 'TOO_LARGE');
+      const [started, end] = [deferred(), deferred()];
+      held = { started, end };
       const pending = errorOf('Roger', 'Reentrant', call);
       const { pid } = await host.get('Roger', 'Reentrant');
-      await eventually(() => !host.system.registry.isIdle(pid!));
+      await started.promise;
+      held = undefined;
       host.system.root.poison(pid!);
+      // The actor handles the poison pill in the next turn.
+      await nextTurn();
+      await nextTurn();
+      end.resolve();
       assert.equal((await pending).reason, 'TOO_LARGE');
     });
 

@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 
-export interface AdmissionOptions {
+export interface CallLimitOptions {
   readonly maxInFlight: number;
   /** Configuration key of `maxInFlight`, for the error text. */
   readonly setting: string;
@@ -10,16 +10,16 @@ export interface AdmissionOptions {
   readonly now?: () => number;
 }
 
-/** Limits the calls in flight and the rate of one route or one kind. Further calls are rejected immediately. */
-export class Admission {
-  readonly #options: AdmissionOptions;
+/** Limits the calls in flight and the rate of one route, or of the kind `gateway.Nats`. Further calls are rejected immediately. */
+export class CallLimit {
+  readonly #options: CallLimitOptions;
   readonly #now: () => number;
   #inFlight = 0;
   /** Tokens in the token bucket of the rate limit. */
   #tokens: number;
   #filledMs: number;
 
-  constructor(options: AdmissionOptions) {
+  constructor(options: CallLimitOptions) {
     this.#options = options;
     this.#now = options.now ?? (() => performance.now());
     this.#tokens = options.rate ?? 0;

@@ -1,27 +1,27 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { Admission } from '../../../src/gateway/calls/admission.ts';
+import { CallLimit } from '../../../src/gateway/calls/call-limit.ts';
 
 const wide = { maxInFlight: Number.POSITIVE_INFINITY, setting: 'x' };
 
-describe('admission', () => {
+describe('a call limit', () => {
   it('rejects calls above maxInFlight', () => {
-    const admission = new Admission({ maxInFlight: 1, setting: 'inFlight of the route' });
-    admission.acquire();
-    assert.throws(() => admission.acquire(), { code: 'SHED', message: /^1 calls are in flight \(inFlight of the route\)/ });
-    admission.release();
-    admission.acquire();
-    assert.equal(admission.inFlight, 1);
+    const limit = new CallLimit({ maxInFlight: 1, setting: 'inFlight of the route' });
+    limit.acquire();
+    assert.throws(() => limit.acquire(), { code: 'SHED', message: /^1 calls are in flight \(inFlight of the route\)/ });
+    limit.release();
+    limit.acquire();
+    assert.equal(limit.inFlight, 1);
   });
 
   it('limits a burst to the rate, even after a long pause', () => {
     let nowMs = 0;
-    const admission = new Admission({ ...wide, rate: 3, now: () => nowMs });
+    const limit = new CallLimit({ ...wide, rate: 3, now: () => nowMs });
     for (const pause of [0, 3_600_000]) {
       nowMs += pause;
-      for (let i = 0; i < 3; i++) admission.acquire();
-      assert.throws(() => admission.acquire(), { code: 'SHED', message: /^more than 3 messages per second/ });
+      for (let i = 0; i < 3; i++) limit.acquire();
+      assert.throws(() => limit.acquire(), { code: 'SHED', message: /^more than 3 messages per second/ });
     }
   });
 
@@ -32,13 +32,13 @@ describe('admission', () => {
         fc.array(fc.integer({ min: 0, max: 400 }), { minLength: 1, maxLength: 200 }),
         (rate, pauses) => {
           let nowMs = 0;
-          const admission = new Admission({ ...wide, rate, now: () => nowMs });
+          const limit = new CallLimit({ ...wide, rate, now: () => nowMs });
           let passed = 0;
           for (const pause of pauses) {
             nowMs += pause;
             try {
               for (;;) {
-                admission.acquire();
+                limit.acquire();
                 passed++;
               }
             } catch (error) {
