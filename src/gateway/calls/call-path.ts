@@ -13,7 +13,7 @@ import type { CallLimit } from './call-limit.ts';
 export const OK: Outcome = { code: 'OK' };
 
 /** The steps of a call that differ between NATS, HTTP, streams, federation and programs. Each of them can throw. */
-export interface IncomingCall {
+export interface IncomingCall<Result> {
   /** The subject of the NATS message, or the path of the HTTP request. */
   readonly source?: string | undefined;
   /** If defined, the call fails with this error, and takes nothing from the limits. */
@@ -22,10 +22,12 @@ export interface IncomingCall {
   read(): CallNames & ShownCall & TracedCall;
   /** Checks the call and the rights of its caller. Returns a promise only if it has to wait, for example for the body. */
   admit(resolved: Resolved, observed: ObservedCall): void | Promise<void>;
-  /** What the call takes from the capacity, and for whom. Called after `admit`. */
-  load(): { readonly target: CallTarget; readonly bytes: number };
-  /** Calls the actor, and gives its reply to the caller. The call holds its capacity until this has ended. */
-  send(resolved: Resolved): Promise<Outcome>;
+  /** What the call takes from the capacity, and for whom. Called after `admit`. Required if the path has a capacity. */
+  load?(): { readonly target: CallTarget; readonly bytes: number };
+  /** Calls the actor. */
+  send(resolved: Resolved): Promise<Result>;
+  /** Gives the result to the caller. The call holds its capacity until then. */
+  reply(result: Result): Outcome;
   /** Tells the caller about the error of a step. Must not throw. See `failure`. */
   fail(thrown: unknown): Outcome;
 }
@@ -38,6 +40,8 @@ export interface CallPathOptions {
   readonly capacity?: CallCapacity;
   /** An additional limit for this path only. It refuses calls before they are read. @default none */
   readonly limit?: CallLimit | undefined;
+  /** Sent calls wait for this before `reply` and `fail`, so that their replies can be written together. @default they do not wait */
+  readonly beforeReply?: () => Promise<void>;
 }
 
 /** The way into the actors. Each API, route, stream, offered kind and program has one, and all of its calls pass `run`. */
@@ -54,8 +58,8 @@ export class CallPath {
    * Observes, admits, limits and sends a call. Never rejects. Unless `admit` waits, the call is sent or has failed when this method returns, so
    * calls keep their order.
    */
-  async run(call: IncomingCall): Promise<Outcome> {
-    const { metrics, limit, capacity } = this.#options;
+  async run<Result>(call: IncomingCall<Result>): Promise<Outcome> {
+    const { metrics, limit, capacity, beforeReply } = this.#options;
     const observed = new ObservedCall(metrics, this.table, call.source);
     let isCounted = false;
     let permit: Permit | undefined;
@@ -70,7 +74,13 @@ export class CallPath {
       const waiting = call.admit(resolved, observed);
       if (waiting !== undefined) await waiting;
       permit = capacity && acquire(capacity, call, resolved);
-      outcome = await observed.send(call, resolved);
+      let result: Result;
+      try {
+        result = await observed.send(call, resolved);
+      } finally {
+        if (beforeReply !== undefined) await beforeReply();
+      }
+      outcome = call.reply(result);
     } catch (thrown) {
       outcome = call.fail(thrown);
     }
@@ -87,7 +97,7 @@ export class CallPath {
   }
 
   /** Not part of `run`: an async function keeps its variables in memory while it waits, and the names can come with a large body. */
-  #resolve(call: IncomingCall, observed: ObservedCall): Resolved {
+  #resolve(call: IncomingCall<unknown>, observed: ObservedCall): Resolved {
     const names = call.read();
     const resolved = this.#options.kinds.resolve('actor' in names ? { membership: names.actor?.membership } : names);
     observed.identify(names, resolved);
@@ -95,8 +105,8 @@ export class CallPath {
   }
 }
 
-function acquire(capacity: CallCapacity, call: IncomingCall, { kind }: Resolved): Permit {
-  const { target, bytes } = call.load();
+function acquire(capacity: CallCapacity, call: IncomingCall<unknown>, { kind }: Resolved): Permit {
+  const { target, bytes } = call.load!();
   return capacity.acquire(kind, target, bytes);
 }
 

@@ -159,7 +159,10 @@ export class GrainCaller implements Clusters {
     }
     const reply = await root.requestAsync(target, message, this.#requestOptions(call));
     if (!(reply instanceof EncodedMessage)) throw new ProtogateError('GRAIN_FAILED', `${target} replied with a system message`);
-    return call.ignoresReply ? this.#emptyReply(call) : this.#convert(reply, call.accept, actor.address);
+    if (call.ignoresReply) return this.#emptyReply(call);
+    const { typeName, data, serializerId } = reply;
+    if (isSlowToConvert(data, call.accept)) return this.#convertInTurn(actor.address, typeName, data, serializerId, call.accept);
+    return this.#convert(typeName, data, serializerId, call.accept);
   }
 
   /** Replies with an empty message after the topic has accepted the message. */
@@ -171,21 +174,30 @@ export class GrainCaller implements Clusters {
     return this.#emptyReply(call);
   }
 
-  /** Converts a reply. A large one waits for its turn, because it could block the event loop. @throws SHED if too many bytes wait */
-  #convert({ typeName, data, serializerId }: EncodedMessage, accept: ContentType, group: string): GrainReply | Promise<GrainReply> {
-    const bytes = accept === 'application/protobuf' || data.length <= LARGE_BODY_BYTES ? 0 : data.length;
-    if (!this.#waitingReplies.reserve(bytes)) {
+  #convert(typeName: string, data: Uint8Array, serializerId: number, accept: ContentType): GrainReply {
+    return { contentType: accept, messageType: typeName, body: this.#transcoder.fromProtobuf(typeName, accept, data, serializerId) };
+  }
+
+  /** Converts a reply that could block the event loop. @throws ProtogateError SHED if too many bytes wait */
+  #convertInTurn(
+    group: string,
+    typeName: string,
+    data: Uint8Array,
+    serializerId: number,
+    accept: ContentType,
+  ): GrainReply | Promise<GrainReply> {
+    if (!this.#waitingReplies.reserve(data.length)) {
       const problem = `the actor has replied, but ${this.#waitingReplies.used} bytes of large replies already wait for their conversion`;
       throw new ProtogateError('SHED', problem, { retryable: false });
     }
-    return this.#turns.run(`replies ${group}`, bytes, () => {
-      this.#waitingReplies.release(bytes);
-      return { contentType: accept, messageType: typeName, body: this.#transcoder.fromProtobuf(typeName, accept, data, serializerId) };
+    return this.#turns.run(`replies ${group}`, data.length, () => {
+      this.#waitingReplies.release(data.length);
+      return this.#convert(typeName, data, serializerId, accept);
     });
   }
 
   #emptyReply({ accept }: CallBase): GrainReply {
-    return { contentType: accept, messageType: EMPTY_TYPE, body: this.#transcoder.fromProtobuf(EMPTY_TYPE, accept, NO_BYTES) };
+    return this.#convert(EMPTY_TYPE, NO_BYTES, 0, accept);
   }
 
   /** Does the whole call in one async function. Each additional async function would add a delay to every call. */
@@ -230,8 +242,8 @@ export class GrainCaller implements Clusters {
       const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
       this.#checkReplyType(method, messageType, call);
       const data = 'empty' in reply ? NO_BYTES : reply.data;
-      const converted = this.#convert(new EncodedMessage(messageType, data, received.serializerId), call.accept, kind);
-      return converted instanceof Promise ? await converted : converted;
+      if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
+      return this.#convert(messageType, data, received.serializerId, call.accept);
     } catch (error) {
       throw failureOf(error, call, this.#limits.maxTimeout);
     } finally {
@@ -346,6 +358,11 @@ export class GrainCaller implements Clusters {
       throw new ProtogateError('TOO_LARGE', `the body has ${body.length} bytes, limits.maxPayload is ${maxPayload}`);
     this.#inFlight.begin();
   }
+}
+
+/** Whether converting a reply could block the event loop. */
+function isSlowToConvert(data: Uint8Array, accept: ContentType): boolean {
+  return data.length > LARGE_BODY_BYTES && accept !== 'application/protobuf';
 }
 
 /** The access rules have admitted the resolved kind. If the members have changed since, the call must not reach another one. */

@@ -113,7 +113,8 @@ export class FederatedActor implements VirtualActor {
         target: { identity },
         bytes: valid.request.data.length + heldBytes(identity, valid.request.typeName) + headerBytes(headers),
       }),
-      send: async () => this.#reply(await this.#call(valid, sender !== undefined, headers), valid, sender),
+      send: () => this.#call(valid, sender !== undefined, headers),
+      reply: (received) => this.#reply(received, valid, sender),
       fail: (thrown) => this.#fail(thrown, sender),
     });
   }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
-import type { ContentType, GrainCall } from '../api/cluster-client.ts';
+import type { ActivationInfo, ContentType, GrainCall, GrainReply } from '../api/cluster-client.ts';
 import { calledIdentity, grainCall } from '../api/grain-call.ts';
 import { CallPath, failure, type IncomingCall, OK } from '../calls/call-path.ts';
 import { CallMetrics } from '../telemetry/call-metrics.ts';
@@ -47,7 +47,7 @@ export class ActorRequests {
       run(exchange.request.method === 'POST' ? this.#activations : this.#lookups, exchange, this.#locate(exchange, kind, identity)),
   };
 
-  #locate(exchange: Exchange, kind: string, written: string): Steps {
+  #locate(exchange: Exchange, kind: string, written: string): Steps<ActivationInfo> {
     const { request, response, signal } = exchange;
     const { clusters, access } = this.#options;
     const isPost = request.method === 'POST';
@@ -65,16 +65,19 @@ export class ActorRequests {
           throw new ProtogateError('BAD_REQUEST', 'the request has a body but no method: add the method to the path, after the identity');
       },
       load: () => ({ target: { identity, membership }, bytes: headBytes(request) }),
-      send: async (resolved) => {
+      send: (resolved) => {
         const peek = queryOf(request.url ?? '').has('peek');
         const options = { ...(membership !== undefined && { membership }), activate: isPost && !peek, peek, signal };
-        sendJson(response, 200, await this.#limits.work(exchange, () => clusters.where(kind, identity, options, resolved)));
+        return this.#limits.work(exchange, () => clusters.where(kind, identity, options, resolved));
+      },
+      reply: (info) => {
+        sendJson(response, 200, info);
         return OK;
       },
     };
   }
 
-  #call(exchange: Exchange, target: Pick<GrainCall, 'kind' | 'identity' | 'method'>): Steps {
+  #call(exchange: Exchange, target: Pick<GrainCall, 'kind' | 'identity' | 'method'>): Steps<GrainReply | undefined> {
     const { request, response, signal } = exchange;
     const { clusters, access, turns } = this.#options;
     const { kind, method } = target;
@@ -99,15 +102,19 @@ export class ActorRequests {
         observed.show(call);
       },
       load: () => ({ target: call, bytes: headBytes(request) + call.body.length }),
-      send: async (resolved) => {
+      send: (resolved) => {
         // RFC 7240 §4.1
         const isTell = /\brespond-async\b/i.test(String(request.headers['prefer']));
-        const sendCall = () => (isTell ? clusters.tell(call, resolved) : clusters.call(call, resolved));
-        const work = this.#limits.work(exchange, async () => turns.run(`http ${resolved.kind}`, call.body.length, sendCall));
+        const sendCall = () => (isTell ? (clusters.tell(call, resolved) as Promise<undefined>) : clusters.call(call, resolved));
+        const work = this.#limits.work(exchange, () => turns.run(`http ${resolved.kind}`, call.body.length, sendCall));
+        if (!isTell) return work;
         // The caller still gets the errors that are known before the message leaves this process.
-        if (isTell)
-          await Promise.race([work, nextTurn()]).then(() => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' }));
-        const reply = await work;
+        const accept = () => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' });
+        return Promise.race([work, nextTurn()])
+          .then(accept)
+          .then(() => work);
+      },
+      reply: (reply) => {
         const traceparent = call.headers['traceparent'];
         if (reply !== undefined) send(response, 200, reply.contentType, reply.body, traceparent === undefined ? {} : { traceparent });
         return OK;
@@ -116,10 +123,10 @@ export class ActorRequests {
   }
 }
 
-type Steps = Omit<IncomingCall, 'source' | 'fail'>;
+type Steps<Result> = Omit<IncomingCall<Result>, 'source' | 'fail'>;
 
 /** Rejects with the error of the call. `HttpApi` sends it, like the errors of all other requests. */
-async function run(path: CallPath, { request, signal }: Exchange, steps: Steps): Promise<void> {
+async function run<Result>(path: CallPath, { request, signal }: Exchange, steps: Steps<Result>): Promise<void> {
   let error: unknown;
   const fail = (thrown: unknown) => {
     error = thrown;

@@ -20,8 +20,6 @@ export interface NatsCallContext extends RequestBridgeOptions {
   /** Stands for the headers of a message that has none. */
   readonly noHeaders: CallHeaders;
   readonly replyHeaders: ReplyHeaders;
-  /** Resolves in the check phase of this turn of the event loop. */
-  readonly endOfTurn: () => Promise<void>;
   readonly log: (event: string, detail?: string) => LimitedLogger | undefined;
 }
 
@@ -29,7 +27,7 @@ const UTF8 = new TextEncoder();
 const CANCELLED: Outcome = { code: 'CANCELLED' };
 
 /** The call of one NATS message. A request gets exactly one reply, a plain publish gets none. */
-export class NatsCall implements IncomingCall {
+export class NatsCall implements IncomingCall<GrainReply | undefined> {
   readonly source: string;
   readonly refusal: ProtogateError | undefined;
   readonly #context: NatsCallContext;
@@ -82,20 +80,20 @@ export class NatsCall implements IncomingCall {
     return { target: this.#call as AnyCall, bytes: sizeOf(this.#message as Message) };
   }
 
-  /**
-   * Publishes the reply together with all other replies of this turn of the event loop. If each reply were published immediately, the client
-   * library would need a separate write for the replies of each gRPC frame.
-   */
-  async send(resolved: Resolved): Promise<Outcome> {
-    let reply: GrainReply | undefined;
-    try {
-      reply = await this.#request(resolved);
-    } catch (thrown) {
-      await this.#context.endOfTurn();
-      return this.fail(thrown);
-    }
-    await this.#context.endOfTurn();
-    return reply === undefined ? OK : this.#reply(reply);
+  send(resolved: Resolved): Promise<GrainReply | undefined> {
+    const { clusters } = this.#context;
+    const call = this.#call as AnyCall;
+    this.#message = undefined;
+    this.#call = undefined;
+    return this.#replySubject === undefined ? (clusters.tell(call, resolved) as Promise<undefined>) : clusters.call(call, resolved);
+  }
+
+  reply(reply: GrainReply | undefined): Outcome {
+    if (reply === undefined) return OK;
+    const result = this.#publish(reply.body, this.#headersOf(reply));
+    if (result !== 'too-large') return result === 'sent' ? OK : CANCELLED;
+    const problem = `the reply has ${reply.body.length} bytes, more than the NATS server accepts (max_payload)`;
+    return this.fail(new ProtogateError('TOO_LARGE', problem));
   }
 
   /** Logs the error, and sends it if a reply is expected. */
@@ -116,21 +114,6 @@ export class NatsCall implements IncomingCall {
       this.#publish(body, headers);
     }
     return { code, problem, isLost };
-  }
-
-  #request(resolved: Resolved): Promise<GrainReply | undefined> {
-    const { clusters } = this.#context;
-    const call = this.#call as AnyCall;
-    this.#message = undefined;
-    this.#call = undefined;
-    return this.#replySubject === undefined ? (clusters.tell(call, resolved) as Promise<undefined>) : clusters.call(call, resolved);
-  }
-
-  #reply(reply: GrainReply): Outcome {
-    const result = this.#publish(reply.body, this.#headersOf(reply));
-    if (result !== 'too-large') return result === 'sent' ? OK : CANCELLED;
-    const problem = `the reply has ${reply.body.length} bytes, more than the NATS server accepts (max_payload)`;
-    return this.fail(new ProtogateError('TOO_LARGE', problem));
   }
 
   /** A request without headers gets a reply without headers, in the default format. */

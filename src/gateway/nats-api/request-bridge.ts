@@ -85,10 +85,16 @@ export class RequestBridge {
       maxPayloadBytes: options.maxPayloadBytes ?? 1024 * 1024,
       noHeaders: contentType === undefined ? NO_HEADERS : noHeaders(contentType),
       replyHeaders: new ReplyHeaders(),
-      endOfTurn: () => this.#endOfTurn(),
       log: (event, detail) => limited(logger, `nats call ${event} ${subject}`, detail, now && { nowMs: now() }),
     };
-    this.#path = new CallPath({ origin: { door: 'nats' }, metrics, kinds: clusters, capacity, limit });
+    this.#path = new CallPath({
+      origin: { door: 'nats' },
+      metrics,
+      kinds: clusters,
+      capacity,
+      limit,
+      beforeReply: () => this.#endOfTurn(),
+    });
     this.#largeMessages = new LargeMessages({
       turns: options.turns,
       keyOf: options.keyOf ?? (() => ''),
@@ -164,7 +170,10 @@ export class RequestBridge {
     }
   }
 
-  /** All calls of one turn wait for the same promise, so they continue in their order. */
+  /**
+   * Resolves in the check phase of the event loop, for all calls of this turn in their order. If each reply were published immediately, the
+   * client library would need a separate write for the replies of each gRPC frame.
+   */
   #endOfTurn(): Promise<void> {
     this.#turn ??= new Promise((resolve) => {
       setImmediate(() => {

@@ -78,6 +78,8 @@ export class ProgramActor implements VirtualActor {
       },
       load: () => ({ target: call, bytes: call.bytes }),
       send: () => this.#enqueue(call, caller),
+      // The caller has its result by then.
+      reply: (outcome) => outcome,
       fail: (thrown) => caller.fail(thrown),
     });
     // The functions above live as long as the call. The message would keep its whole frame in memory.

@@ -106,6 +106,7 @@ export class StreamIngestion {
   readonly #options: StreamIngestionOptions;
   readonly #consumer: StreamConsumer;
   readonly #path: CallPath;
+  readonly #turnGroup: string;
   readonly #noHeaders: CallHeaders;
   readonly #infoOf: (message: StreamMessage) => DeliveryInfo;
   readonly #filter: SubjectPattern;
@@ -137,6 +138,7 @@ export class StreamIngestion {
   constructor(options: StreamIngestionOptions) {
     const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
     this.#options = options;
+    this.#turnGroup = `stream ${stream}`;
     this.#path = new CallPath({ origin: { door: 'stream' }, metrics: options.metrics ?? new CallMetrics(), kinds: options.clusters });
     this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger });
     this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
@@ -293,34 +295,35 @@ export class StreamIngestion {
   #start(delivery: Delivery): void {
     const { call, skipReason } = delivery;
     if (skipReason !== undefined) void this.#deadLetter(delivery, skipReason);
-    else if (call !== undefined) void this.#call(delivery, call);
+    else if (call !== undefined) this.#call(delivery, call);
     else this.#schedule(delivery);
   }
 
-  async #call(delivery: Delivery, call: AnyCall): Promise<void> {
-    const { clusters, admit, turns, stream } = this.#options;
+  #call(delivery: Delivery, call: AnyCall): void {
+    const { clusters, admit, turns } = this.#options;
     const { subject } = delivery.message;
     delivery.isActive = true;
     delivery.attempts++;
-    let error: unknown;
-    const outcome = await this.#path.run({
+    void this.#path.run({
       source: subject,
       read: () => call,
       admit: (resolved) => admit?.(subject, call, resolved),
-      load: () => ({ target: call, bytes: call.body.length }),
-      send: async (resolved) => {
-        await turns.run(`stream ${stream}`, call.body.length, () => clusters.call(call, resolved));
+      send: (resolved) => turns.run(this.#turnGroup, call.body.length, () => clusters.call(call, resolved)),
+      reply: () => {
+        this.#lastRepliedKey = delivery.key;
+        this.#scheduler.onCallEnded(delivery);
+        this.#complete(delivery, 'acked');
         return OK;
       },
       fail: (thrown) => {
-        error = thrown;
+        // A call can fail at once. The scheduler must first finish starting it.
+        queueMicrotask(() => {
+          this.#scheduler.onCallEnded(delivery);
+          this.#onFailure(delivery, thrown);
+        });
         return failure(thrown);
       },
     });
-    if (outcome === OK) this.#lastRepliedKey = delivery.key;
-    this.#scheduler.onCallEnded(delivery);
-    if (outcome === OK) this.#complete(delivery, 'acked');
-    else this.#onFailure(delivery, error);
   }
 
   #onFailure(delivery: Delivery, thrown: unknown): void {

@@ -11,7 +11,7 @@ import type { Outcome } from '../../../src/gateway/telemetry/call-counts.ts';
 import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { resolveIn } from '../kinds.ts';
 
-const STEPS = ['read', 'resolve', 'admit', 'load', 'send'] as const;
+const STEPS = ['read', 'resolve', 'admit', 'load', 'send', 'reply'] as const;
 
 /** A path with room for one call. */
 function open() {
@@ -30,11 +30,12 @@ function open() {
     capacity: new CallCapacity({ maxCalls: 1, maxBytes: 100 }),
     limit: new CallLimit({ maxInFlight: 2, setting: 'inFlight' }),
   });
-  const call = (reply: Promise<Outcome> = Promise.resolve(OK)): IncomingCall => ({
+  const call = (reply: Promise<Outcome> = Promise.resolve(OK)): IncomingCall<Outcome> => ({
     read: () => step('read', { kind: 'Order', headers: undefined }),
     admit: ({ kind }) => step('admit', assert.equal(kind, 'shop.Order')),
     load: () => step('load', { target: { identity: 'i' }, bytes: 1 }),
     send: () => step('send', reply),
+    reply: (outcome) => step('reply', outcome),
     fail: (thrown) => step('fail', failure(thrown)),
   });
   return { path, call, steps, state, registry };
@@ -43,7 +44,7 @@ function open() {
 it('resolves the name once, and has sent the call when it returns', async () => {
   const { path, call, steps } = open();
   const outcome = path.run(call());
-  assert.deepEqual([steps, path.table.inFlight.count], [STEPS, 1]);
+  assert.deepEqual([steps, path.table.inFlight.count], [STEPS.slice(0, -1), 1]);
   assert.equal(await outcome, OK);
   assert.deepEqual([steps, path.table.inFlight.count], [STEPS, 0]);
 });
@@ -59,7 +60,7 @@ it('after an error in any step, no later step runs, the call is counted once, an
   assert.equal(await path.run(call()), OK);
   assert.deepEqual((await registry.metrics()).match(/_count\{.*|in_flight\{door="nats".*/g), [
     '_count{door="nats",kind="unknown",code="DENIED"} 2',
-    '_count{door="nats",kind="Order",code="DENIED"} 3',
+    '_count{door="nats",kind="Order",code="DENIED"} 4',
     '_count{door="nats",kind="Order",code="OK"} 1',
     'in_flight{door="nats"} 0',
   ]);

@@ -11,9 +11,9 @@ import { resolveIn } from '../kinds.ts';
 /** Returns a function that makes a call. @param isHosted decides for each kind */
 function callerAt(door: 'nats' | 'http', metrics: CallMetrics, isHosted: (kind: string) => boolean) {
   const path = new CallPath({ origin: { door }, metrics, kinds: { resolve: (names) => resolveIn([names.kind!].filter(isHosted), names) } });
-  const unused = { admit() {}, load: () => assert.fail(), fail: () => assert.fail() };
+  const unused = { admit() {}, fail: () => assert.fail() };
   return (kind: string, code: OutcomeCode | Promise<OutcomeCode>) =>
-    path.run({ ...unused, read: () => ({ kind, headers: undefined }), send: async () => ({ code: await code }) });
+    path.run({ ...unused, read: () => ({ kind, headers: undefined }), send: async () => code, reply: (code) => ({ code }) });
 }
 
 it('counts and times the requests of an API, with one series for all unknown kinds', async () => {
