@@ -28,7 +28,7 @@ import type { LimitsConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
-import { AmbiguousKind, type HostedKind, type KindCatalog } from './kind-catalog.ts';
+import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
 import { errorForApis } from './reply-errors.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
@@ -106,7 +106,7 @@ export class GrainCaller implements Clusters {
     checkNameLengths({ kind, identity });
     const { membership, kind: fullName } =
       this.#hostOf(resolved) ?? (await this.#whenLocated(kind, only, activate ? this.#limits.requestTimeout : 0, signal));
-    if (resolved !== undefined) checkSameKind(kind, resolved, fullName);
+    if (resolved !== undefined) this.#catalog.checkSameKind(kind, resolved, fullName);
     const { cluster, name } = membership;
     const info = (status: ActivationInfo['status'], pid?: PID): ActivationInfo => ({
       pid: pid === undefined ? null : { address: pid.address, id: pid.id },
@@ -210,7 +210,7 @@ export class GrainCaller implements Clusters {
       if (located === undefined) {
         const startedMs = performance.now();
         located = await this.#whenLocated(call.kind, call.membership, this.#timeoutOf(call), call.signal);
-        checkSameKind(call.kind, resolved, located.kind);
+        this.#catalog.checkSameKind(call.kind, resolved, located.kind);
         Object.assign(resolved, this.#catalog.resolve(call));
         call = this.#withRemainingTime(call, startedMs);
       }
@@ -363,12 +363,6 @@ export class GrainCaller implements Clusters {
 /** Whether converting a reply could block the event loop. */
 function isSlowToConvert(data: Uint8Array, accept: ContentType): boolean {
   return data.length > LARGE_BODY_BYTES && accept !== 'application/protobuf';
-}
-
-/** The access rules have admitted the resolved kind. If the members have changed since, the call must not reach another one. */
-function checkSameKind(name: string, { kind: admitted }: Resolved, kind: string): void {
-  if (admitted === undefined || admitted === kind) return;
-  throw new AmbiguousKind(`${name} meant ${admitted} when the call arrived, and means ${kind} now`, 'use the full name of the kind');
 }
 
 /** The message contains the reason too, because not every caller reads the field `reason`. */

@@ -148,6 +148,17 @@ export class KindCatalog {
     return hosted !== undefined && sameName.size === 1 ? true : undefined;
   }
 
+  /**
+   * The access rules admit a call with the meaning that its name has at that time. If the members change afterwards, the call must not reach
+   * another kind. A name without a meaning was admitted as written, so it can only reach the kind that it would mean in a rule.
+   * @throws AmbiguousKind
+   */
+  checkSameKind(name: string, { kind: admitted }: Resolved, kind: string): void {
+    if (admitted === undefined ? this.ruleMeans(name, name, { kind }) : admitted === kind) return;
+    const summary = `${name} meant ${admitted ?? 'no hosted kind'} when the call arrived, and means ${kind} now`;
+    throw new AmbiguousKind(summary, 'use the full name of the kind');
+  }
+
   /** The end of an error message about a kind that no member hosts. Can be empty. */
   hint(name: string, only?: string): Problem {
     const candidates = this.candidates(only);

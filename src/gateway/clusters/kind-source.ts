@@ -42,7 +42,7 @@ export interface KindSource {
   replyTypesIn?(membership: Membership): Iterable<string>;
   /** Called with the members of a cluster, before this process joins it. An error fails this attempt to join. */
   checkMembers?(membership: Membership, members: readonly Member[]): void | Promise<void>;
-  /** Called before the memberships join, if the configuration has `nats`. The connection may not be up yet. */
+  /** Called before the memberships join, if the configuration has `nats`. It is perhaps not connected yet. */
   connect?(nats: NatsConnection): void;
   /** Called when each membership has joined, or has failed once. */
   start?(): void;

@@ -17,7 +17,7 @@ import type { RequestBridgeOptions } from './request-bridge.ts';
 export interface NatsCallContext extends RequestBridgeOptions {
   readonly replies: NonNullable<RequestBridgeOptions['replies']>;
   readonly maxPayloadBytes: number;
-  /** Stands for the headers of a message that has none. */
+  /** Used if a message has no headers. */
   readonly noHeaders: CallHeaders;
   readonly replyHeaders: ReplyHeaders;
   readonly log: (event: string, detail?: string) => LimitedLogger | undefined;

@@ -287,8 +287,13 @@ export class StreamIngestion {
     const id = messageIdOf(message.headers, stream, sequence);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
     const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
-    // Also before each attempt. But a denied message must not wait in the queue of its actor, where it would keep other messages out.
-    admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
+    try {
+      admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
+    } catch (thrown) {
+      // A denied message must not wait in the queue of its actor, where it would keep other messages out. Any other message must, to keep
+      // its place in the order. Each attempt checks the rules again.
+      if (apiErrorOf(thrown).code === 'DENIED') throw thrown;
+    }
     return call;
   }
 

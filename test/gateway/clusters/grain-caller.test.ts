@@ -248,6 +248,12 @@ it('a call follows its kind to another cluster, but never reaches another kind t
   const refused = { code: 'UNREACHABLE', message: /^Order meant shop\.Order when the call arrived, and means Order now/ };
   await assert.rejects(clusters.call(call, replaced), refused);
   await assert.rejects(clusters.where('Order', 'i', {}, replaced), refused);
+  // The name has no meaning in b at first. A rule for `Cart` would not allow the kind that b hosts later.
+  memberships[0]!.kinds = hosting('a', ['good.Cart']).kinds;
+  const cart = { ...call, kind: 'Cart', membership: 'b' };
+  const unhosted = clusters.resolve(cart);
+  memberships[1]!.kinds = hosting('b', ['other.Cart']).kinds;
+  await assert.rejects(clusters.call(cart, unhosted), { code: 'UNREACHABLE', message: /^Cart meant no hosted kind/ });
   assert.deepEqual(reached, ['b shop.Order']);
 });
 

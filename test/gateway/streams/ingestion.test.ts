@@ -326,6 +326,17 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     assert.deepEqual(clusters.textsOf('a'), ['slow']);
   });
 
+  it('keeps the order of messages that arrive while it is not known whether the access rules allow them', async (t) => {
+    const rig = await StreamRig.forTest(t);
+    const clusters = new StreamClient();
+    let checks = 0;
+    const admit = () => (++checks <= 2 ? fail('NO_SUCH_KIND') : undefined);
+    await rig.open({ clusters, admit, ordered: true });
+    for (const text of ['1', '2', '3', '4']) await rig.publish('a', text);
+    await handled(rig);
+    assert.deepEqual(clusters.textsOf('a'), ['1', '2', '3', '4']);
+  });
+
   it('without a dead-letter stream, gives up messages that cannot be handled, and logs and counts them', async (t) => {
     const rig = await StreamRig.forTest(t);
     const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('DENIED')) });
