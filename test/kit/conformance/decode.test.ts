@@ -13,7 +13,7 @@ import { linesOf } from '../../member/replay/recordings.ts';
 
 const FRAMES = fileURLToPath(new URL('../../member/replay/frames', import.meta.url));
 /** The full recordings are outside the repository. */
-const TRANSCRIPTS = join(process.env['PROTOGATE_PROTOCOL'] ?? join(FRAMES, '../../../../shared/protocol'), 'transcripts');
+const TRANSCRIPTS = join(process.env['PROTOGATE_PROTOCOL'] ?? join(FRAMES, '../../../../../shared/protocol'), 'transcripts');
 
 async function decode(recording: string): Promise<string[]> {
   const { code, stdout, stderr } = await spawnCli(['conformance', 'decode', join(FRAMES, `${recording}.jsonl`)]);
