@@ -11,13 +11,16 @@ process.on('exit', () => {
   for (const child of children) child.kill('SIGKILL');
 });
 
+/** How much of its last output explains why a file has failed as a whole. */
+const OUTPUT_CHARACTERS = 1000;
+
 const script = (name) => new URL(name, import.meta.url).href;
 
 /**
  * Runs one test file in a process of its own.
  * @param file path of the file
  * @param options `compiled`: folder of the compiled files; `flags` for Node.js; `timeoutMs`, after which the process is killed
- * @returns `passed`, `failed`, `skipped` with reasons, `seconds`, `cpuSeconds`, and `report`, a text for people
+ * @returns `passed`, `failed`, `skipped` with reasons, `seconds`, `cpuSeconds`, and two texts for people: `report` and `firstError`
  */
 export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   const program = join(compiled, relative(root, file).replace(/ts$/, 'js'));
@@ -50,8 +53,10 @@ export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   // A file can also fail as a whole: it crashed, did not end, ended before its tests, or has none.
   const isEmpty = result.passed === 0 && result.skipped.length === 0 && flags.length === 0;
   if ((exit !== 0 || read(counts) === '' || isEmpty) && result.failed === 0) result.failed = 1;
-  const text = `${read(output)}\n${read(report)}\nexit: ${exit}${isLate ? `, killed after ${timeoutMs / 1000} s` : ''}`;
-  return { file, ...result, seconds, report: result.failed > 0 ? withSources(text) : '' };
+  const end = `exit: ${exit}${isLate ? `, killed after ${timeoutMs / 1000} s` : ''}`;
+  const text = `${read(output)}\n${read(report)}\n${end}`;
+  if (result.failed === 0) return { file, ...result, seconds, report: '' };
+  return { file, firstError: `${end}\n${read(output).slice(-OUTPUT_CHARACTERS)}`, ...result, seconds, report: withSources(text) };
 }
 
 /** Replaces positions in compiled files by those in the sources. */

@@ -3,6 +3,8 @@ import { root } from '../tools.mjs';
 
 const nameOf = (file) => relative(root, file);
 const clock = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, '0')}`;
+const ERROR_LINES = 15;
+const withError = ({ file, firstError }) => [`- ${nameOf(file)}`, ...firstError.split('\n', ERROR_LINES)].join('\n    ');
 
 /** Prints a line for each test file, and the report of each file that failed. On a terminal, the last line shows what runs. */
 export class Progress {
@@ -45,7 +47,8 @@ export class Progress {
       .map(({ file, excuse }) => `- ${nameOf(file)}: ${excuse ?? 'this fails the run. Repair the cause of the first failure'}`);
     if (later.length > 0) this.#print(`\npassed only at the second attempt:\n${later.join('\n')}`);
     const failed = results.filter((result) => result.failed > 0);
-    if (failed.length > 0) this.#print(`\nfailed:\n${failed.map(({ file }) => `- ${nameOf(file)}`).join('\n')}`);
+    // The errors are repeated, because a CI server may show only the end of the output.
+    if (failed.length > 0) this.#print(`\nfailed:\n${failed.map(withError).join('\n')}`);
     this.#print(`\n${results.length} files in ${clock(this.#seconds())}, ${clock(sum((result) => result.cpuSeconds))} of processor time`);
     this.#print(`${sum((result) => result.passed)} passed, ${sum((result) => result.failed)} failed, ${skipped.length} skipped`);
   }

@@ -10,25 +10,29 @@ const { runTestFile } = await import(join(PACKAGE_FOLDER, 'scripts/test/file.mjs
 const { Progress } = await import(join(PACKAGE_FOLDER, 'scripts/test/progress.mjs'));
 const { withSecondAttempts } = await import(join(PACKAGE_FOLDER, 'scripts/test/second-attempt.mjs'));
 
+/** What a file does -> the error in the summary (undefined if the file passes), and its code. */
 const FILES = {
-  'a test passes': [0, `it('a', () => {});`],
-  'a test fails': [1, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
-  'a hook fails': [1, `describe('a', () => { after(() => { throw new Error('no'); }); it('b', () => {}); });`],
-  'the file does not load': [1, `import './missing.js';`],
-  'the process exits before its tests have ended': [1, `it('a', () => process.exit(0));`],
+  'a test passes': [undefined, `it('a', () => {});`],
+  'a test fails': [/^a: no$/, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
+  'a hook fails': [/^a: no$/, `describe('a', () => { after(() => { throw new Error('no'); }); it('b', () => {}); });`],
+  'the file does not load': [/missing\.js/, `import './missing.js';`],
+  'the process exits before its tests have ended': [/^exit: 0/, `it('a', () => process.exit(0));`],
   'a rejection is not handled': [
-    1,
+    /Error: no/,
     `it('a', () => { Promise.reject(new Error('no')); return new Promise((done) => setTimeout(done, 50)); });`,
   ],
-  'a timer throws': [1, `it('a', () => new Promise((done) => { setTimeout(() => { throw new Error('no'); }); setTimeout(done, 50); }));`],
+  'a timer throws': [
+    /Error: no/,
+    `it('a', () => new Promise((done) => { setTimeout(() => { throw new Error('no'); }); setTimeout(done, 50); }));`,
+  ],
   'a hook of an inner suite runs before the next suite': [
-    0,
+    undefined,
     `let ended = false;
     describe('a', () => { describe('b', () => { after(() => { ended = true; }); it('c', () => {}); }); });
     describe('d', () => { it('e', () => { if (!ended) throw new Error('no'); }); });`,
   ],
-  'the file has no tests': [1, ''],
-  'the file hangs': [1, `it('a', () => new Promise((done) => setTimeout(done, 60_000)));`],
+  'the file has no tests': [/^exit: 0/, ''],
+  'the file hangs': [/killed after 10 s/, `it('a', () => new Promise((done) => setTimeout(done, 60_000)));`],
 } as const;
 
 describe('npm test', () => {
@@ -37,19 +41,27 @@ describe('npm test', () => {
   mkdirSync(join(compiled, 'test'));
   writeFileSync(join(compiled, 'package.json'), '{ "type": "module" }');
 
-  for (const [title, [failed, text]] of Object.entries(FILES)) {
-    it(`reports ${failed === 0 ? 'no failure' : 'a failure'} if ${title}`, async () => {
+  for (const [title, [error, text]] of Object.entries(FILES)) {
+    it(`reports ${error === undefined ? 'no failure' : 'a failure'} if ${title}`, async () => {
       const name = title.replaceAll(' ', '-');
       writeFileSync(join(compiled, `test/${name}.test.js`), `import { after, describe, it } from 'node:test';\n${text}`);
       const result = await runTestFile(join(PACKAGE_FOLDER, `test/${name}.test.ts`), { compiled, flags: [], timeoutMs: 10_000 });
-      assert.equal(result.failed, failed, result.report);
+      assert.equal(result.failed, error === undefined ? 0 : 1, result.report);
+      if (error !== undefined) assert.match(result.firstError, error);
     });
   }
 });
 
 describe('a file that fails at its first attempt', () => {
   const name = 'test/project/layers.test.ts';
-  const resultOf = (failed: number) => ({ file: join(PACKAGE_FOLDER, name), passed: 1 - failed, failed, skipped: [], cpuSeconds: 0 });
+  const resultOf = (failed: number) => ({
+    file: join(PACKAGE_FOLDER, name),
+    passed: 1 - failed,
+    failed,
+    skipped: [],
+    cpuSeconds: 0,
+    firstError: 'a test: its error',
+  });
 
   async function summary(context: TestContext, failedAgain: number, excused: Record<string, string>): Promise<string> {
     const results = await withSecondAttempts([resultOf(1)], async () => [resultOf(failedAgain)], excused);
@@ -62,6 +74,7 @@ describe('a file that fails at its first attempt', () => {
   it('fails the run and is named, although its second attempt passes', async (context) => {
     const text = await summary(context, 0, {});
     assert.match(text, /passed only at the second attempt:\n- test\/project\/layers\.test\.ts: this fails the run/);
+    assert.match(text, /failed:\n- test\/project\/layers\.test\.ts\n {4}a test: its error\n/);
     assert.match(text, /0 passed, 1 failed, 0 skipped\n$/);
   });
 
