@@ -12,6 +12,8 @@ const STRING = 'google.protobuf.StringValue';
 
 /** A process in a pod. Call `setPodVariables` before you start one. Members in C# and Go host the kind `Hello`, gateways the kind `TsEcho`. */
 export interface PodProcess {
+  /** For C#, with its lookup. */
+  readonly program: 'gateway' | 'go' | `csharp ${string}`;
   readonly pod: TestPod;
   readonly process: ManagedProcess;
   /** The sorted addresses in its member list. */
@@ -58,7 +60,7 @@ async function startCsharp(namespace: TestNamespace, pod: TestPod, lookup: strin
   const peer = await Peer.start({ kind: 'csharp', cluster: CLUSTER, consulUrl: 'unused', kinds: ['Hello'], flags });
   const { address } = await peer.ready;
   return {
-    ...{ pod, address, process: peer.process },
+    ...{ program: `csharp ${lookup}`, pod, address, process: peer.process },
     async members() {
       const { members } = await peer.call<{ members: { host: string; port: number }[] }>('members');
       return members.map(({ host, port }) => `${host}:${port}`).sort();
@@ -91,7 +93,7 @@ async function startGo(namespace: TestNamespace, pod: TestPod, port: number): Pr
   });
   await eventually(() => process.log.some((line) => line.includes('Pod watcher started')), { timeoutMs: 60_000 });
   return {
-    ...{ pod, address: `${pod.ip}:${port}`, process },
+    ...{ program: 'go', pod, address: `${pod.ip}:${port}`, process },
     members: async () => Array.from(topology.matchAll(/host:"(.*?)"\s+port:(\d+)/g), ([, host, port]) => `${host}:${port}`).sort(),
     async call(identity) {
       process.writeLine(identity);
@@ -134,7 +136,7 @@ export async function startGateway(
   const get = async (path: string): Promise<Json> => (await fetch(url + path)).json();
   const [path, body, headers] = dialect === 'go' ? ['-', '"Ada"', { 'grain-type': STRING }] : ['SayHello', '{"name":"Ada"}', {}];
   return {
-    ...{ pod, address, process: gateway.process },
+    ...{ program: 'gateway', pod, address, process: gateway.process },
     get,
     members: async () => (await get('/v1/members')).map((member: Json) => member.address).sort(),
     async call(identity) {

@@ -3,9 +3,18 @@ import type { PodProcess } from '../../kubernetes/members.ts';
 const TICK_MS = 20;
 const IDENTITIES = 200;
 
+export interface FailedCall {
+  readonly caller: PodProcess;
+  readonly identity: string;
+  readonly error: string;
+  /** In ms of `performance.now`. */
+  readonly startedMs: number;
+  readonly endedMs: number;
+}
+
 /** Starts calls at a fixed rate, from each caller in turn. It does not wait for replies, so a slow cluster gets the same load. */
 export class Load {
-  readonly failures: string[] = [];
+  readonly failures: FailedCall[] = [];
   calls = 0;
   slowestMs = 0;
   readonly #callers = new Map<PodProcess, Set<Promise<void>>>();
@@ -38,9 +47,12 @@ export class Load {
   #call(): void {
     const [caller, inFlight] = [...this.#callers][this.calls++ % this.#callers.size]!;
     const startedMs = performance.now();
+    const identity = `load-${Math.floor(Math.random() * IDENTITIES)}`;
     const call = caller
-      .call(`load-${Math.floor(Math.random() * IDENTITIES)}`)
-      .catch((error) => void this.failures.push(`${new Date().toISOString()} ${caller.pod.name}: ${error.message} ${error.cause ?? ''}`))
+      .call(identity)
+      .catch(({ message, cause = '' }) => {
+        this.failures.push({ caller, identity, error: `${message} ${cause}`, startedMs, endedMs: performance.now() });
+      })
       .finally(() => {
         inFlight.delete(call);
         this.slowestMs = Math.max(this.slowestMs, performance.now() - startedMs);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { chooseSome } from '../../chosen.ts';
 import { elapse } from '../../elapse.ts';
@@ -7,6 +7,7 @@ import { type ApiServer, type Json, setPodVariables } from '../../kubernetes/api
 import { type Dialect, type PodGateway, type PodProcess, skipWithoutMembers, startGateway, startMember } from '../../kubernetes/members.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
 import { startApiServer } from '../../kubernetes/start-api-server.ts';
+import { Departures } from './departures.ts';
 import { Load } from './load.ts';
 
 const LOOKUPS = ['identity', 'activator'] as const;
@@ -49,10 +50,10 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       for (const caller of everyone()) await Promise.all(Array.from({ length: 20 }, (_, i) => caller.call(`${prefix}-${i}`)));
     }
 
-    async function endLoad(load: Load, report: (text: string) => void): Promise<void> {
+    async function endLoad(load: Load, t: TestContext, departures = new Departures()): Promise<void> {
       await load.stop();
-      report(`${load.calls} calls, ${load.failures.length} failed, the slowest took ${Math.round(load.slowestMs)} ms`);
-      assert.deepEqual(load.failures.slice(0, 10), []);
+      t.diagnostic(`${load.calls} calls, ${load.failures.length} failed, the slowest took ${Math.round(load.slowestMs)} ms`);
+      assert.deepEqual(departures.unexplained(load.failures).slice(0, 10), []);
     }
 
     before(async () => {
@@ -102,7 +103,7 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       server.freeze();
       await elapse(60_000, 'the API server is frozen');
       server.resume();
-      await endLoad(load, (text) => t.diagnostic(text));
+      await endLoad(load, t);
       for (const gateway of [...gateways, client]) assert.deepEqual(await listedIds(gateway), ids);
       await untilListed();
       // Go warns about each gossip message with the wrong one of its two ids.
@@ -110,17 +111,19 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       assert.deepEqual(lines.filter((line) => /gossip|blocked/i.test(line)).slice(0, 5), []);
     });
 
-    it(`a rolling restart of all pods at ${CALLS_PER_SECOND} calls per second loses no call`, async (t) => {
+    it(`a rolling restart of all pods at ${CALLS_PER_SECOND} calls per second: gateways lose no call`, async (t) => {
       const load = new Load(everyone(), CALLS_PER_SECOND);
+      const departures = new Departures();
       async function replace<T extends PodProcess>(group: T[], start: () => Promise<T>): Promise<void> {
         for (const old of [...group]) {
+          const listed = [...members, ...gateways];
           const successor = await start();
           group.push(successor);
           await untilListed([successor]);
           load.add(successor);
           await load.remove(old);
           group.shift();
-          await old.stop();
+          await departures.stop(old, listed);
           assert.deepEqual(await old.pod.metadata(), { labels: { app: 'test' }, annotations: undefined });
           await old.pod.setReady(false);
           await old.pod.delete();
@@ -134,7 +137,7 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
         await replace(clients, () => newGateway('client'));
         client = clients[0]!;
       } finally {
-        await endLoad(load, (text) => t.diagnostic(text));
+        await endLoad(load, t, departures);
       }
       await untilListed();
     });

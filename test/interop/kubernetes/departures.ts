@@ -1,0 +1,59 @@
+import { MemberRing } from '../../../src/member/hashing/member-ring.ts';
+import type { PodProcess } from '../../kubernetes/members.ts';
+import type { FailedCall } from './load.ts';
+
+interface Departure {
+  readonly member: PodProcess;
+  /** The member list before its successor joined. Some callers may still have this list. */
+  readonly listed: readonly PodProcess[];
+  /** In ms of `performance.now`. */
+  readonly startedMs: number;
+  readonly endedMs: number;
+}
+
+/** Remembers when processes left, to explain failed calls. */
+export class Departures {
+  readonly #all: Departure[] = [];
+
+  async stop(member: PodProcess, listed: readonly PodProcess[]): Promise<void> {
+    const startedMs = performance.now();
+    await member.stop();
+    this.#all.push({ member, listed, startedMs, endedMs: performance.now() });
+  }
+
+  /** Describes the failed calls that no known fault of C# or Go explains. No call of a gateway is ever explained. */
+  unexplained(calls: readonly FailedCall[]): string[] {
+    // Only one, because this is rare. More of them show that gateways close their port too early.
+    const lostByGo = calls.find((call) => this.#isLostInFlight(call));
+    return calls.filter((call) => call !== lostByGo && !this.#isLostByDirectory(call)).map((call) => this.#describe(call));
+  }
+
+  /** A C# directory node that leaves does not reply to all requests, also in a cluster without gateways (cluster.md §4.4). */
+  #isLostByDirectory(call: FailedCall): boolean {
+    if (call.caller.program !== 'csharp identity' || !call.error.includes('TimeoutException')) return false;
+    return this.#during(call).some(({ member, listed }) => member.program !== 'gateway' && directoryNode(call, listed) === member.address);
+  }
+
+  /** Go closes its stream to a member that has left, and loses the messages in it (cluster.md §4.2). Only gateways host the called kind. */
+  #isLostInFlight(call: FailedCall): boolean {
+    if (call.caller.program !== 'go' || !call.error.includes('context deadline exceeded')) return false;
+    return this.#during(call).some(({ member, listed }) => member.program === 'gateway' && listed.includes(member));
+  }
+
+  #describe(call: FailedCall): string {
+    const { caller, identity, error, startedMs, endedMs } = call;
+    const leaving = this.#during(call).map(
+      (one) => `${one.member.program} began to leave after ${Math.round(one.startedMs - startedMs)} ms`,
+    );
+    return [`${caller.program} called ${identity}`, ...leaving, `after ${Math.round(endedMs - startedMs)} ms: ${error}`].join('; ');
+  }
+
+  #during(call: FailedCall): Departure[] {
+    return this.#all.filter(({ startedMs, endedMs }) => startedMs < call.endedMs && call.startedMs < endedMs);
+  }
+}
+
+function directoryNode({ identity }: FailedCall, listed: readonly PodProcess[]): string | undefined {
+  const members = listed.map(({ address, pod }) => ({ id: address, host: pod.ip, port: Number(address.split(':')[1]), kinds: [] }));
+  return new MemberRing(members).ownerOf(identity);
+}
