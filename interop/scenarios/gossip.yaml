@@ -233,6 +233,8 @@
     - *register-x
     - *topology-with-x
     - receive: { type: "${gossip.request}" }
+    # That request can be an earlier one. So a node that repeats the entry gets two more intervals.
+    - wait: 600ms
     - receive_nothing:
         type: ${gossip.request}
         body: { state: { members: { "${peer.id}": { values: { "${gossip.topology}": {} } } } } }

@@ -383,11 +383,16 @@
       within: 15s
       as: request
     - gossip: { "reb:ready": { value: { topology_hash: "${request.body.current_topology.topology_hash}" } } }
-    - send:
+    # Twice, because the node also repeats its request every 2 s, and the step `gossip` has used a part of this time.
+    - &no-placement-actor
+      send:
         { type: actor.DeadLetterResponse, to: "${request.from}", body: { target: { address: "${kit.address}", id: $partition-activator } } }
-    - receive: { type: cluster.IdentityHandoverRequest, from: "/^${peer.address}/" }
+    - &asks-again
+      receive: { type: cluster.IdentityHandoverRequest, from: "/^${peer.address}/" }
       within: 1500ms
       as: request
+    - *no-placement-actor
+    - *asks-again
     - send: *no-activations
 
 - id: cluster/4.4/chunk-without-actors

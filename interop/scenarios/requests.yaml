@@ -123,6 +123,7 @@
     - command:
         { op: request, kind: "${kit.kind}", identity: "r-${unique}", type: hello.HelloRequest, json: { name: Ann }, timeoutMs: 60000 }
     - error: TimeoutException
+      within: 20s
 
 - id: cluster/4.1/disthash-time-limit
   title: Asks the owner again after 5 s without a reply

@@ -330,11 +330,18 @@ export const stepSchema: z.ZodType<ScenarioStep> = z
 export async function runStep({ name, value, as, withinMs, by }: ScenarioStep, context: CaseContext): Promise<void> {
   const { value: schema, run } = STEPS[name] as Step<unknown>;
   const filled = schema.parse(fillIn(value, context.variables));
+  if (withinMs !== undefined && (name === 'result' || name === 'error')) await commandEnds(context, withinMs);
   const node = by === undefined ? undefined : context.members!.get(String(fillIn(by, context.variables)));
   const stored = await run(filled, node === undefined ? context : { ...context, node, stream: undefined }, {
     within: withinMs ?? context.timeoutMs,
   });
   if (as !== undefined) context.variables[as] = stored;
+}
+
+/** Without `within`, a command may take as long as its own time limit allows. */
+async function commandEnds({ command }: CaseContext, limitMs: number): Promise<void> {
+  if (command !== undefined && (await within(command, limitMs)) === undefined)
+    throw new Mismatch(`the command has not ended after ${limitMs} ms`);
 }
 
 /** Waits for the last command, if its result was not read yet. */

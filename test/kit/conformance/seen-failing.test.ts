@@ -36,7 +36,7 @@ describe('the cases of the conformance kit', () => {
   });
 
   it('fail on the broken node, and pass on a correct one', async (t) => {
-    const seed = Number(process.env['MUTATION_SEED'] ?? randomInt(1_000_000));
+    const seed = Number(process.env['MUTATION_SEED'] ?? process.env['TEST_SEED'] ?? randomInt(1_000_000));
     const isSoak = process.env['SOAK_SECONDS'] !== undefined;
     t.diagnostic(`MUTATION_SEED=${seed}`);
     const random = seededRandom(seed);
