@@ -12,7 +12,7 @@ import type { CallLimit } from './call-limit.ts';
 /** The outcome of a call that has succeeded. */
 export const OK: Outcome = { code: 'OK' };
 
-/** The steps of a call that differ between NATS, HTTP, streams, federation and programs. Each of them can throw. */
+/** The steps of a call that differ between NATS, HTTP, streams, federation and programs. Each but `fail` can throw. */
 export interface IncomingCall<Result> {
   /** The subject of the NATS message, or the path of the HTTP request. */
   readonly source?: string | undefined;
@@ -61,7 +61,7 @@ export class CallPath {
   async run<Result>(call: IncomingCall<Result>): Promise<Outcome> {
     const { metrics, limit, capacity, beforeReply } = this.#options;
     const observed = new ObservedCall(metrics, this.table, call.source);
-    let isCounted = false;
+    let holdsLimit = false;
     let permit: Permit | undefined;
     let outcome: Outcome;
     this.table.inFlight.begin();
@@ -69,7 +69,7 @@ export class CallPath {
       observed.show(undefined);
       if (call.refusal !== undefined) throw call.refusal;
       limit?.acquire();
-      isCounted = true;
+      holdsLimit = true;
       const resolved = this.#resolve(call, observed);
       const waiting = call.admit(resolved, observed);
       if (waiting !== undefined) await waiting;
@@ -84,7 +84,7 @@ export class CallPath {
     } catch (thrown) {
       outcome = call.fail(thrown);
     }
-    if (isCounted) limit?.release();
+    if (holdsLimit) limit?.release();
     if (permit !== undefined) capacity?.release(permit);
     observed.end(outcome);
     this.table.inFlight.end();
