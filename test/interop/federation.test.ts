@@ -18,6 +18,7 @@ import {
   PATIENCE,
   tooFewClusters,
 } from './hybrid-system.ts';
+import { withoutLossOfGo } from './lost-in-flight.ts';
 
 /** For each pair of clusters. `npm run soak` uses more. */
 const IDENTITIES = process.env['SOAK_SECONDS'] === undefined ? 100 : 1000;
@@ -124,13 +125,16 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
   it('lose no call when a gateway leaves and another one joins', async (t) => {
     const load = new Load(system.pairs);
     await load.next(200);
+    const leavingMs = performance.now();
     assert.equal((await gateways.shift()!.stop()).code, 0);
+    const leftMs = performance.now();
     await load.next(200);
     gateways.push(await system.startGateway());
     await load.next(200);
     await load.stop();
-    assert.deepEqual(load.failures, []);
-    t.diagnostic(`${load.calls} calls`);
+    const lost = withoutLossOfGo(load.failures, ({ startedMs }) => startedMs >= leavingMs && startedMs < leftMs);
+    assert.deepEqual(lost, []);
+    t.diagnostic(`${load.calls} calls, ${load.failures.length} failed`);
   });
 
   it('reach each other again when a killed gateway was removed', async (t) => {

@@ -1,5 +1,6 @@
 import { MemberRing } from '../../../src/member/hashing/member-ring.ts';
 import type { PodProcess } from '../../kubernetes/members.ts';
+import { withoutLossOfGo } from '../lost-in-flight.ts';
 import type { FailedCall } from './load.ts';
 
 interface Departure {
@@ -23,21 +24,17 @@ export class Departures {
 
   /** Describes the failed calls that no known fault of C# or Go explains. No call of a gateway is ever explained. */
   unexplained(calls: readonly FailedCall[]): string[] {
-    // Only one, because this is rare. More of them show that gateways close their port too early.
-    const lostByGo = calls.find((call) => this.#isLostInFlight(call));
-    return calls.filter((call) => call !== lostByGo && !this.#isLostByDirectory(call)).map((call) => this.#describe(call));
+    // Go calls only a kind of the gateways.
+    const isHost = ({ member, listed }: Departure) => member.program === 'gateway' && listed.includes(member);
+    return withoutLossOfGo(calls, (call) => this.#during(call).some(isHost))
+      .filter((call) => !this.#isLostByDirectory(call))
+      .map((call) => this.#describe(call));
   }
 
   /** A C# directory node that leaves does not reply to all requests, also in a cluster without gateways (cluster.md §4.4). */
   #isLostByDirectory(call: FailedCall): boolean {
     if (call.caller.program !== 'csharp identity' || !call.error.includes('TimeoutException')) return false;
     return this.#during(call).some(({ member, listed }) => member.program !== 'gateway' && directoryNode(call, listed) === member.address);
-  }
-
-  /** Go closes its stream to a member that has left, and loses the messages in it (cluster.md §4.2). Only gateways host the called kind. */
-  #isLostInFlight(call: FailedCall): boolean {
-    if (call.caller.program !== 'go' || !call.error.includes('context deadline exceeded')) return false;
-    return this.#during(call).some(({ member, listed }) => member.program === 'gateway' && listed.includes(member));
   }
 
   #describe(call: FailedCall): string {

@@ -6,6 +6,7 @@ import { eventually, type Peer, skipWithout } from '../../../src/kit/testkit/ind
 import { type Context, Touch } from '../../../src/member/actor/index.ts';
 import { chooseSome } from '../../chosen.ts';
 import { elapse } from '../../elapse.ts';
+import { withoutLossOfGo } from '../lost-in-flight.ts';
 import { describeOverlaps } from './activation-log.ts';
 import { ClusterFixture, stateOf, type Variant } from './cluster-fixture.ts';
 import type { Host } from './host.ts';
@@ -138,7 +139,7 @@ export function matrix(name: VariantName): void {
       t.diagnostic(`while leaving: ${describeOverlaps(await fixture.overlaps(leaving, left))}`);
       assert.deepEqual(await fixture.overlaps(joined, leaving), [], 'in steady state');
       assert.deepEqual(await fixture.overlaps(left), [], 'in steady state');
-      assert.equal(load.failures.length, 0, 'no request fails');
+      assertNoFailure(load, leaving, left);
     });
 
     it(`no request fails during a rolling restart of three hosts at ${REQUESTS_PER_SECOND} requests per second`, async (t) => {
@@ -158,7 +159,7 @@ export function matrix(name: VariantName): void {
       report(t, load, fixture, retries);
       t.diagnostic(`restarted within ${settled - began} ms: ${describeOverlaps(await fixture.overlaps(began, settled))}`);
       assert.deepEqual(await fixture.overlaps(settled), [], 'in steady state');
-      assert.equal(load.failures.length, 0, 'no request fails');
+      assertNoFailure(load, began, settled);
     });
 
     describe('identities recover after kill -9', { concurrency: true }, () => {
@@ -262,6 +263,11 @@ function report(t: TestContext, load: Load, fixture: ClusterFixture, before: rea
   for (const { caller, identity, at, error } of load.failures.slice(0, 10)) {
     t.diagnostic(`failed at ${new Date(at).toISOString()}: ${caller}, ${identity}: ${error}`);
   }
+}
+
+/** `from`, `until`: when hosts were leaving. */
+function assertNoFailure({ failures }: Load, from: number, until: number): void {
+  assert.deepEqual(withoutLossOfGo(failures, ({ at }) => at >= from && at < until).slice(0, 10), []);
 }
 
 function idOf(pid: unknown): string {

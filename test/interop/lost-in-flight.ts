@@ -1,0 +1,13 @@
+/**
+ * Returns the failed calls without one that Go has lost. Go closes its stream to a member that has left, and loses the messages in it
+ * (cluster.md §4.2). This happens at about one of 50 departures. So a second lost call shows a fault of the member that left.
+ * @param isDuringDeparture whether one of our members left during the call
+ */
+export function withoutLossOfGo<Call extends { readonly error?: string }>(
+  failures: readonly Call[],
+  isDuringDeparture: (call: Call) => boolean,
+): Call[] {
+  // Only the client of Go has this text.
+  const lost = failures.find((call) => call.error?.includes('request failed: context deadline exceeded') && isDuringDeparture(call));
+  return failures.filter((call) => call !== lost);
+}
