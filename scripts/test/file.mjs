@@ -11,16 +11,13 @@ process.on('exit', () => {
   for (const child of children) child.kill('SIGKILL');
 });
 
-/** How much of its last output explains why a file has failed as a whole. */
-const OUTPUT_CHARACTERS = 1000;
-
 const script = (name) => new URL(name, import.meta.url).href;
 
 /**
  * Runs one test file in a process of its own.
  * @param file path of the file
  * @param options `compiled`: folder of the compiled files; `flags` for Node.js; `timeoutMs`, after which the process is killed
- * @returns `passed`, `failed`, `skipped` with reasons, `seconds`, `cpuSeconds`, and two texts for people: `report` and `firstError`
+ * @returns `passed`, `failed`, `skipped` with reasons, `seconds`, `cpuSeconds`, and two texts for people: `report` and its `excerpt`
  */
 export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   const program = join(compiled, relative(root, file).replace(/ts$/, 'js'));
@@ -53,16 +50,26 @@ export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   // A file can also fail as a whole: it crashed, did not end, ended before its tests, or has none.
   const isEmpty = result.passed === 0 && result.skipped.length === 0 && flags.length === 0;
   if ((exit !== 0 || read(counts) === '' || isEmpty) && result.failed === 0) result.failed = 1;
-  const end = `exit: ${exit}${isLate ? `, killed after ${timeoutMs / 1000} s` : ''}`;
-  const text = `${read(output)}\n${read(report)}\n${end}`;
   if (result.failed === 0) return { file, ...result, seconds, report: '' };
-  return { file, firstError: `${end}\n${read(output).slice(-OUTPUT_CHARACTERS)}`, ...result, seconds, report: withSources(text) };
+  const parts = [read(output), read(report), `exit: ${exit}${isLate ? `, killed after ${timeoutMs / 1000} s` : ''}`];
+  return { file, ...result, seconds, report: withSources(parts.join('\n')), excerpt: excerptOf(...parts) };
+}
+
+/** The first error in the report, the last lines of the output, and the exit. Without stacks. */
+function excerptOf(output, report, exit) {
+  const linesOf = (text) => text.split('\n').filter((line) => !/^\s*(at .*)?$/.test(line));
+  // A failed suite has no error of its own. The tests after a failed `before` are only cancelled.
+  const isCause = (entry) => /^ *✖ .*\n.*\S/.test(entry) && !entry.includes('did not finish before its parent');
+  const error = report.split(/^(?= *[▶✔✖﹣ℹ] )/m).find(isCause) ?? '';
+  const lines = [...linesOf(error).slice(0, 12), ...linesOf(output).slice(-8), exit];
+  return lines.map((line) => line.slice(0, 300)).join('\n');
 }
 
 /** Replaces positions in compiled files by those in the sources. */
 function withSources(text) {
   const maps = new Map();
-  return text.replace(/(?:file:\/\/)?([^\s()']+\.js):(\d+):(\d+)/g, (position, path, line, column) => {
+  // Matches only at the start of a word. Otherwise a word of some megabytes would take hours.
+  return text.replace(/(?<![^\s()'])(?:file:\/\/)?([^\s()']+\.js):(\d+):(\d+)/g, (position, path, line, column) => {
     if (!maps.has(path)) maps.set(path, read(`${path}.map`));
     if (maps.get(path) === '') return position;
     const { originalSource, originalLine, originalColumn } = new SourceMap(JSON.parse(maps.get(path))).findEntry(line - 1, column - 1);

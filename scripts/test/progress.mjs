@@ -3,8 +3,7 @@ import { root } from '../tools.mjs';
 
 const nameOf = (file) => relative(root, file);
 const clock = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, '0')}`;
-const ERROR_LINES = 15;
-const withError = ({ file, firstError }) => [`- ${nameOf(file)}`, ...firstError.split('\n', ERROR_LINES)].join('\n    ');
+const withError = ({ file, excerpt }) => `- ${nameOf(file)}\n${excerpt.replace(/^/gm, '    ')}`;
 
 /** Prints a line for each test file, and the report of each file that failed. On a terminal, the last line shows what runs. */
 export class Progress {

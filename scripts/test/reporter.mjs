@@ -7,7 +7,6 @@ export default async function* report(events) {
   let failedSuites = 0;
   for await (const { type, data } of events) {
     if (type !== 'test:pass' && type !== 'test:fail') continue;
-    if (type === 'test:fail') result.firstError ??= `${data.name}: ${data.details.error.cause?.message ?? data.details.error.message}`;
     if (data.skip !== undefined) result.skipped.push({ name: data.name, reason: data.skip });
     else if (data.details?.type !== 'suite') result[type === 'test:pass' ? 'passed' : 'failed']++;
     else if (type === 'test:fail') failedSuites++;

@@ -13,10 +13,13 @@ const { withSecondAttempts } = await import(join(PACKAGE_FOLDER, 'scripts/test/s
 /** What a file does -> the error in the summary (undefined if the file passes), and its code. */
 const FILES = {
   'a test passes': [undefined, `it('a', () => {});`],
-  'a test fails': [/^a: no$/, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
-  'a hook fails': [/^a: no$/, `describe('a', () => { after(() => { throw new Error('no'); }); it('b', () => {}); });`],
+  'a test fails': [/✖ a .*\n +Error: no/, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
+  'a hook fails': [/✖ a .*\n +Error: no/, `describe('a', () => { after(() => { throw new Error('no'); }); it('b', () => {}); });`],
+  'the first hook fails': [/Error: no/, `describe('a', () => { before(() => { throw new Error('no'); }); it('b', () => {}); });`],
+  'an error is very long': [/Error: x{100,300}\n/, `it('a', () => { throw new Error('x'.repeat(1e6)); });`],
+  'the process crashes after much output': [/Error: no/, `console.log('a line\\n'.repeat(100)); throw new Error('no');`],
   'the file does not load': [/missing\.js/, `import './missing.js';`],
-  'the process exits before its tests have ended': [/^exit: 0/, `it('a', () => process.exit(0));`],
+  'the process exits before its tests have ended': [/exit: 0/, `it('a', () => process.exit(0));`],
   'a rejection is not handled': [
     /Error: no/,
     `it('a', () => { Promise.reject(new Error('no')); return new Promise((done) => setTimeout(done, 50)); });`,
@@ -31,7 +34,7 @@ const FILES = {
     describe('a', () => { describe('b', () => { after(() => { ended = true; }); it('c', () => {}); }); });
     describe('d', () => { it('e', () => { if (!ended) throw new Error('no'); }); });`,
   ],
-  'the file has no tests': [/^exit: 0/, ''],
+  'the file has no tests': [/exit: 0/, ''],
   'the file hangs': [/killed after 10 s/, `it('a', () => new Promise((done) => setTimeout(done, 60_000)));`],
 } as const;
 
@@ -44,10 +47,10 @@ describe('npm test', () => {
   for (const [title, [error, text]] of Object.entries(FILES)) {
     it(`reports ${error === undefined ? 'no failure' : 'a failure'} if ${title}`, async () => {
       const name = title.replaceAll(' ', '-');
-      writeFileSync(join(compiled, `test/${name}.test.js`), `import { after, describe, it } from 'node:test';\n${text}`);
+      writeFileSync(join(compiled, `test/${name}.test.js`), `import { after, before, describe, it } from 'node:test';\n${text}`);
       const result = await runTestFile(join(PACKAGE_FOLDER, `test/${name}.test.ts`), { compiled, flags: [], timeoutMs: 10_000 });
       assert.equal(result.failed, error === undefined ? 0 : 1, result.report);
-      if (error !== undefined) assert.match(result.firstError, error);
+      if (error !== undefined) assert.match(result.excerpt, error);
     });
   }
 });
@@ -60,7 +63,7 @@ describe('a file that fails at its first attempt', () => {
     failed,
     skipped: [],
     cpuSeconds: 0,
-    firstError: 'a test: its error',
+    excerpt: 'a test: its error',
   });
 
   async function summary(context: TestContext, failedAgain: number, excused: Record<string, string>): Promise<string> {
