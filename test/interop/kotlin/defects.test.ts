@@ -35,7 +35,8 @@ describe('row 1: a Kotlin node never connects again to a lost address, but its r
     const { node, cluster } = await start(t);
     await node.ask(cluster.address, 'Echo/a', 'hello.Empty');
     await cluster.leave();
-    const next = await joinClassic(t, [node], { remote: { port: Number(cluster.address.split(':')[1]) } });
+    // With its real `lingerMs`: the notices need a new connection, and the node ignores those that arrive after our port has closed.
+    const next = await joinClassic(t, [node], { dialect: 'classic', remote: { port: Number(cluster.address.split(':')[1]) } });
     for (const id of ['Echo/a', 'Echo/b']) node.watch(`${next.address}#2`, id);
     await eventually(() => next.known('a', 'Echo') !== undefined && next.known('b', 'Echo') !== undefined);
     await next.leave();
