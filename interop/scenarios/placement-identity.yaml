@@ -375,7 +375,7 @@
     - intercept: { type: cluster.IdentityHandoverRequest, from: "/^${peer.address}/" }
     - join: third
     - receive:
-        {
+        &request-with-third {
           type: cluster.IdentityHandoverRequest,
           from: "/^${peer.address}/",
           body: { current_topology: { members: { $contains: { id: "${third.id}" } } } },
@@ -388,7 +388,7 @@
       send:
         { type: actor.DeadLetterResponse, to: "${request.from}", body: { target: { address: "${kit.address}", id: $partition-activator } } }
     - &asks-again
-      receive: { type: cluster.IdentityHandoverRequest, from: "/^${peer.address}/" }
+      receive: *request-with-third
       within: 1500ms
       as: request
     - *no-placement-actor

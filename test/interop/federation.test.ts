@@ -122,7 +122,7 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
     await Promise.all([transfer('prices', first, last), transfer('orders', last, first)]);
   });
 
-  it('lose no call when a gateway leaves and another one joins', async (t) => {
+  it('lose at most one call of Go when a gateway leaves and another one joins', async (t) => {
     const load = new Load(system.pairs);
     await load.next(200);
     const leavingMs = performance.now();

@@ -1,6 +1,6 @@
 /**
  * Returns the failed calls without one that Go has lost. Go closes its stream to a member that has left, and loses the messages in it
- * (cluster.md §4.2). This happens at about one of 50 departures. So a second lost call shows a fault of the member that left.
+ * (cluster.md §4.2). This is rare. So a test accepts only one such call, and still detects a member that closes its port too early.
  * @param isDuringDeparture whether one of our members left during the call
  */
 export function withoutLossOfGo<Call extends { readonly error?: string }>(

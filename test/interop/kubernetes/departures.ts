@@ -16,9 +16,10 @@ interface Departure {
 export class Departures {
   readonly #all: Departure[] = [];
 
-  async stop(member: PodProcess, listed: readonly PodProcess[]): Promise<void> {
+  /** @param leave resolves when no member lists `member` any more */
+  async record(member: PodProcess, listed: readonly PodProcess[], leave: () => Promise<void>): Promise<void> {
     const startedMs = performance.now();
-    await member.stop();
+    await leave();
     this.#all.push({ member, listed, startedMs, endedMs: performance.now() });
   }
 
@@ -34,6 +35,8 @@ export class Departures {
   /** A C# directory node that leaves does not reply to all requests, also in a cluster without gateways (cluster.md §4.4). */
   #isLostByDirectory(call: FailedCall): boolean {
     if (call.caller.program !== 'csharp identity' || !call.error.includes('TimeoutException')) return false;
+    // The lookup ends after 5 s. A call to an actor that does not reply has the same error, but at its deadline of 20 s.
+    if (call.endedMs - call.startedMs > 10_000) return false;
     return this.#during(call).some(({ member, listed }) => member.program !== 'gateway' && directoryNode(call, listed) === member.address);
   }
 

@@ -123,11 +123,13 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
           load.add(successor);
           await load.remove(old);
           group.shift();
-          await departures.stop(old, listed);
-          assert.deepEqual(await old.pod.metadata(), { labels: { app: 'test' }, annotations: undefined });
-          await old.pod.setReady(false);
-          await old.pod.delete();
-          await untilListed([...members, ...gateways]);
+          await departures.record(old, listed, async () => {
+            await old.stop();
+            assert.deepEqual(await old.pod.metadata(), { labels: { app: 'test' }, annotations: undefined });
+            await old.pod.setReady(false);
+            await old.pod.delete();
+            await untilListed([...members, ...gateways]);
+          });
         }
       }
       try {

@@ -115,7 +115,7 @@ export function matrix(name: VariantName): void {
       assert.match(await fixture.ask('Hello', 'watched'), /Hello watched/);
     });
 
-    it('no request fails while three hosts join and leave under load', async (t) => {
+    it('protogate loses no request while three hosts join and leave under load', async (t) => {
       const retries = [fixture.caller.requestRetries, fixture.timeouts] as const;
       const load = new Load('guests', callers(200));
       const began = Date.now();
@@ -142,7 +142,7 @@ export function matrix(name: VariantName): void {
       assertNoFailure(load, leaving, left);
     });
 
-    it(`no request fails during a rolling restart of three hosts at ${REQUESTS_PER_SECOND} requests per second`, async (t) => {
+    it(`protogate loses no request during a rolling restart of three hosts at ${REQUESTS_PER_SECOND} requests per second`, async (t) => {
       const retries = [fixture.caller.requestRetries, fixture.timeouts] as const;
       const load = new Load('rolling', callers(REQUESTS_PER_SECOND));
       await elapse(PHASE_MS / 2, 'a phase of the load');
