@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import { isApiErrorCode, isRetryable, ProtogateError } from '../../common/errors.ts';
 import { GrainError } from '../../member/cluster/index.ts';
 import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member/dialects/index.ts';
@@ -75,8 +76,8 @@ function readBody(data: Uint8Array): ErrorBody {
 }
 
 function metadataOf({ metadata }: ErrorBody): Record<string, string> {
-  const entries = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : [];
-  return Object.fromEntries(entries.filter(([, value]) => typeof value === 'string'));
+  const entries = typeof metadata === 'object' && metadata !== null ? entriesOf(metadata) : [];
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => typeof entry[1] === 'string'));
 }
 
 function textOf(value: unknown): string | undefined {

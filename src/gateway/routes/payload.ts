@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { explainUnreadable } from '../api/unreadable-body.ts';
 import { NumberText, readExactJson } from '../transcode/exact-json.ts';
@@ -30,6 +31,6 @@ function treeOf(value: MsgpackValue): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64');
   if (Array.isArray(value)) return value.map(treeOf);
   const object = new PlainObject<unknown>();
-  for (const [key, item] of Object.entries(value)) object[key] = treeOf(item);
+  for (const [key, item] of entriesOf(value)) object[key] = treeOf(item);
   return object;
 }

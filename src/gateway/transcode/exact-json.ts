@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import { endOfString } from './json-keys.ts';
 import type { MsgpackValue } from './msgpack.ts';
 import { PlainObject } from './plain-object.ts';
@@ -97,6 +98,6 @@ export function writeExactJson(value: unknown, depth = 0): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (depth >= 2 * MAX_DEPTH) throw new Error(`nested deeper than ${2 * MAX_DEPTH} levels`);
   if (Array.isArray(value)) return `[${value.map((item) => writeExactJson(item, depth + 1)).join()}]`;
-  const fields = Object.entries(value).map(([key, item]) => `${JSON.stringify(key)}:${writeExactJson(item, depth + 1)}`);
+  const fields = entriesOf(value).map(([key, item]) => `${JSON.stringify(key)}:${writeExactJson(item, depth + 1)}`);
   return `{${fields.join()}}`;
 }

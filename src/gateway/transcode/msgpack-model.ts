@@ -1,5 +1,6 @@
 import { type DescField, type DescMessage, type JsonObject, type JsonValue, type Registry, ScalarType } from '@bufbuild/protobuf';
 import { hasCustomJsonRepresentation } from '@bufbuild/protobuf/wkt';
+import { entriesOf } from '../../common/entries-of.ts';
 import { ByName } from './by-name.ts';
 import { NumberText } from './exact-json.ts';
 import { unsupported } from './field-error.ts';
@@ -86,14 +87,14 @@ export class MsgpackModel {
     const url = value['@type'];
     const type = typeof url === 'string' ? this.#registry.getMessage(url.slice(url.lastIndexOf('/') + 1)) : undefined;
     if (!type) return untypedToJson(value);
-    const content = Object.assign(new PlainObject<MsgpackValue>(), value);
+    const content = mapValues(value, (item) => item);
     delete content['@type'];
     const inner = content['value'];
-    const jsonTree =
+    const json =
       type.typeName.startsWith('google.protobuf.') && inner !== undefined
         ? { value: this.toJson(type, inner) }
         : (this.toJson(type, content) as object);
-    return Object.assign(new PlainObject<JsonTree>(), jsonTree, { '@type': url });
+    return Object.assign(json, { '@type': url });
   }
 
   #fieldFromJson(type: DescMessage, key: string, value: JsonValue): MsgpackValue {
@@ -104,7 +105,7 @@ export class MsgpackModel {
         return (value as JsonValue[]).map((item) => this.#elementFromJson(field, item));
       case 'map':
         return mapFromEntries(
-          Object.entries(value as JsonObject).map(([name, item]) => [
+          entriesOf(value as JsonObject).map(([name, item]) => [
             // JSON writes bool and number keys as strings, but MessagePack does not.
             scalarFromJson(field.mapKey, field.mapKey === ScalarType.BOOL ? name === 'true' : name),
             this.#elementFromJson(field, item),
@@ -136,8 +137,8 @@ function isWrapper(type: DescMessage): boolean {
   return type.name.endsWith('Value') && type.fields.length === 1 && type.fields[0]?.fieldKind === 'scalar';
 }
 
-function mapValues(map: MsgpackObject, convert: (item: MsgpackValue, key: string) => JsonTree): JsonTree {
-  const object = new PlainObject<JsonTree>();
+function mapValues<Value>(map: MsgpackObject, convert: (item: MsgpackValue, key: string) => Value): Record<string, Value> {
+  const object = new PlainObject<Value>();
   for (const key in map) object[key] = convert(map[key] as MsgpackValue, key);
   return object;
 }
@@ -222,7 +223,7 @@ function untypedFromJson(value: JsonValue): MsgpackValue {
 
 /** Returns a map, because msgpackr interprets some keys of objects, such as `constructor`. */
 function mapFromObject(object: JsonObject, convert: (key: string, value: JsonValue) => MsgpackValue): MsgpackValue {
-  return mapFromEntries(Object.entries(object).map(([key, value]) => [key, convert(key, value)]));
+  return mapFromEntries(entriesOf(object).map(([key, value]) => [key, convert(key, value)]));
 }
 
 function is64Bits(scalar: ScalarType | undefined): boolean {

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import * as protobuf from 'protobufjs/minimal.js';
+import { entriesOf } from '../../common/entries-of.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import { FIELD_COST_BYTES, MAX_NAME_BYTES, READ_BUDGET_BYTES } from './limits.ts';
 
@@ -99,7 +100,7 @@ export function throwLongName(): never {
  * @throws WIRE_MALFORMED if one is too long
  */
 export function checkNames<Message extends object>(message: Message): Message {
-  for (const [field, value] of Object.entries(message)) {
+  for (const [field, value] of entriesOf(message)) {
     // The keys of a map are names too.
     if (field.length > MAX_NAME_BYTES || (typeof value === 'string' && value.length > MAX_NAME_BYTES)) throwLongName();
     if (typeof value === 'object' && value !== null && !(value instanceof Uint8Array)) checkNames(value);

@@ -1,21 +1,19 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Packr } from 'msgpackr';
-import { ProtogateError } from '../../../src/common/errors.ts';
 import { NO_HEADERS } from '../../../src/gateway/api/call-headers.ts';
 import type { ContentType } from '../../../src/gateway/api/cluster-client.ts';
 import type { RouteConfig } from '../../../src/gateway/config/index.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
+import { assertSimilarCost, collidingNumbers, timeOf } from '../../cost.ts';
 import { withFolder } from '../schemas/shop.ts';
 
 /** Size of bodies with one long value, in bytes. */
 const SIZE = 1_000_000;
 /** Size of bodies with many values, in bytes. They take longer. */
 const MANY_VALUES_SIZE = 300_000;
-/** Maximum time of a body, relative to the ordinary body. */
-const MAX_RATIO = 20;
 
 const SCALARS = 'int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 float double bool bytes string'.split(' ');
 
@@ -179,54 +177,16 @@ const schemas = withFolder({ 'all.proto': PROTO }, (folder) => Schemas.load([fol
 const transcoder = new Transcoder({ current: schemas });
 const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: 'bigint', mapsAsObjects: true });
 
-/** Returns the CPU time of `read` in ms, so other processes have no influence. */
-function timeOf(read: () => unknown): number {
-  const before = process.cpuUsage();
-  try {
-    read();
-  } catch (error) {
-    assert.ok(error instanceof ProtogateError, String(error));
-  }
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1000;
-}
-
-/** Returns numbers with the same hash in V8's maps. Inverts `ComputeUnseededHash`, which uses no secret seed. */
-function collidingNumbers(count: number): number[] {
-  const inverse = (factor: number): number => {
-    let found = factor;
-    for (let i = 0; i < 5; i++) found = Math.imul(found, 2 - Math.imul(factor, found));
-    return found;
-  };
-  const unshift = (mixed: number, bits: number): number => {
-    let found = mixed;
-    for (let done = bits; done < 32; done += bits) found = mixed ^ (found >>> bits);
-    return found;
-  };
-  return Array.from({ length: count }, (_, i) => {
-    const afterSecond = unshift(Math.imul(unshift(i << 16, 16), inverse(2057)), 4);
-    const afterFirst = unshift(Math.imul(afterSecond, inverse(5)), 12);
-    return Math.imul(afterFirst + 1, inverse((1 << 15) - 1));
-  });
-}
-
-/** Fails if a body takes much longer than the ordinary one. Relative times do not depend on the speed of the machine. */
-function assertSimilarCost(ordinary: () => unknown, others: Iterable<readonly [name: string, read: () => unknown]>): void {
-  // Throws if the ordinary body is rejected.
-  ordinary();
-  const ordinaryMs = Math.min(...Array.from({ length: 5 }, () => timeOf(ordinary)));
-  const limitMs = MAX_RATIO * ordinaryMs;
-  const slow: string[] = [];
-  for (const [name, read] of others) {
-    let bestMs = timeOf(read);
-    for (let again = 0; again < 2 && bestMs > limitMs; again++) bestMs = Math.min(bestMs, timeOf(read));
-    if (bestMs > limitMs) slow.push(`${name}: ${bestMs.toFixed()} ms, ${(bestMs / ordinaryMs).toFixed(1)} times the ordinary body`);
-  }
-  assert.deepEqual(slow, []);
-}
-
 describe('CPU time of a large body', () => {
   const reading = (form: ContentType, body: Uint8Array) => () => transcoder.toProtobuf('All', form, body);
+  const { callOf } = compileRoute({
+    subject: 'a.>',
+    kind: 'All',
+    identity: '$json.string',
+    method: 'Do',
+    body: { all: '$json' },
+  } as RouteConfig);
+  const routing = (form: ContentType, data: Uint8Array) => () => callOf({ subject: 'a.b', data }, { ...NO_HEADERS, contentType: form });
 
   const readingAll = (form: ContentType, bodies: Readonly<Record<string, Uint8Array>>) =>
     Object.entries(bodies).map(([name, body]) => [name, reading(form, body)] as const);
@@ -274,28 +234,28 @@ describe('CPU time of a large body', () => {
 
   it('is similar for map keys with colliding hashes', () => {
     // As strings, the numbers of the second list have colliding hashes in Node.js versions before 20.20.2.
-    for (const numbers of [collidingNumbers(20_000), Array.from({ length: 16_384 }, (_, i) => i * 16_384)]) {
+    for (const numbers of [collidingNumbers(40_000), Array.from({ length: 16_384 }, (_, i) => i * 16_384)]) {
       const mapOf = (keys: readonly number[]) => ({ by_int32: new Map(keys.map((key) => [key, 'x'])) });
       const json = (keys: readonly number[]) => Buffer.from(`{"by_int32":{${keys.map((key) => `"${key}":"x"`)}}}`);
       const ordinary = numbers.map((_, i) => i);
+      const struct = Buffer.from(`{"string":"id","struct":{${numbers.map((key) => `"${key}":1`)}}}`);
+      const fields = new Map<unknown, unknown>(numbers.map((key) => [`${key}`, 1]));
+      const packedStruct = packr.pack({ string: 'id', struct: fields });
+      const structAnswer = transcoder.toProtobuf('All', JSON_TYPE, struct);
       const answer = transcoder.toProtobuf('All', JSON_TYPE, json(numbers));
       assertSimilarCost(reading(JSON_TYPE, json(ordinary)), [
         ['JSON', reading(JSON_TYPE, json(numbers))],
         ['MessagePack', reading(MSGPACK, packr.pack(mapOf(numbers)))],
         ['a reply', () => transcoder.fromProtobuf('All', MSGPACK, answer)],
+        ['a reply with a Struct', () => transcoder.fromProtobuf('All', MSGPACK, structAnswer)],
+        ['a route with JSON', routing(JSON_TYPE, struct)],
+        ['a route with MessagePack', routing(MSGPACK, packedStruct)],
+        ['an Any', reading(MSGPACK, packr.pack({ any: fields.set('@type', 'x/All') }))],
       ]);
     }
   });
 
   it('is similar if a route reads and rewrites the body', () => {
-    const { callOf } = compileRoute({
-      subject: 'a.>',
-      kind: 'All',
-      identity: '$json.string',
-      method: 'Do',
-      body: { all: '$json' },
-    } as RouteConfig);
-    const routing = (form: ContentType, data: Uint8Array) => () => callOf({ subject: 'a.b', data }, { ...NO_HEADERS, contentType: form });
     const named = (text: string) => Buffer.from(text.replace('{', '{"string":"id",'));
     const texts = { ...LONG_VALUES, ...MANY_VALUES };
     const others = Object.entries(texts).map(([name, text]) => [name, routing(JSON_TYPE, named(text))] as const);
