@@ -73,8 +73,9 @@ it(`all normal calls succeed during ${SECONDS} s of attacks`, { skip: skipWithou
     `${attacker.log.length} attacks; ${answered} calls answered, ${failures.length} failed, the slowest after ${Math.round(slowest)} ms; ` +
       `memory grew by ${Math.round(growth / 1024 ** 2)} MiB; the event loop stopped for ${stopped.toFixed(2)} s`,
   );
-  assert.ok(gateway.process.running, `the gateway ended:\n${gateway.process.log.slice(-20).join('\n')}`);
-  assert.ok(attacker.running, `the attacker ended:\n${attacker.log.slice(-20).join('\n')}`);
+  const logs = [attacker.log, gateway.process.log, server.log].map((log) => log.slice(-20).join('\n')).join('\n\n');
+  assert.ok(gateway.process.running, `the gateway ended:\n${logs}`);
+  assert.ok(attacker.running, `the attacker ended:\n${logs}`);
   assert.deepEqual(failures.slice(0, 5), []);
   assert.deepEqual(await members(), before, 'the member list has changed');
   assert.equal((await call('csharp', 'Counter.victim.Current')).value ?? '0', '0', 'an attack called an actor');

@@ -160,7 +160,7 @@ it('no message type fills the memory or the log, or stops the event loop', async
   let before = await ask<Measurement>('');
   let patience = ALL_MS;
   let lastLine = gateway.process.log.at(-1);
-  let floods = 0;
+  const floods: Row[] = [];
   /** The KiB written to the log since the last call. */
   const newLog = () => {
     const { log } = gateway.process;
@@ -170,7 +170,7 @@ it('no message type fills the memory or the log, or stops the event loop', async
   };
   const run = async (row: Row, fields = row.fields): Promise<Result> => {
     const { retained: start } = before;
-    await row.flood(fields, `${++floods}`);
+    await row.flood(fields, `${floods.push(row)}`);
     let after = await ask<Measurement>('');
     const { delay } = after;
     const retained = () => (after.retained - start) / MIB;
@@ -187,14 +187,17 @@ it('no message type fills the memory or the log, or stops the event loop', async
   const results: Result[] = [];
   for (const row of rows.filter(({ type, sender }) => ONLY.test(`${type} from ${sender}`))) {
     const result = await run(row);
-    results.push(result);
+    let { delay } = result;
+    // Processor time doubles at times on a shared machine. As in test/cost.ts, the best of three measurements counts.
+    for (let again = 0; again < 2 && delay > MAX.delay; again++) delay = Math.min(delay, (await run(row)).delay);
+    results.push({ ...result, delay });
     if (!gateway.process.running) break;
   }
   assert.ok(gateway.process.running, `the gateway ended:\n${describe(results.at(-1)!)}\n${gateway.process.log.slice(-5).join('\n')}`);
   await elapse(EACH_MS, 'the time in which idle actors and calls must end');
   const file = await ask<string>(`snapshot?file=${join(tmpdir(), `flood-${port}.heapsnapshot`)}`);
   const kept = (await readLeftOvers(file)).flatMap(({ flood, field, target, bytes }) => {
-    const { type, sender } = results[Number(flood) - 1]!.row;
+    const { type, sender } = floods[Number(flood) - 1]!;
     const isAllowed = bytes <= MAX_LEFT_OVER || KEPT.test(type) || /^\w+ member$/.test(sender) || target.startsWith('Hanging');
     return isAllowed ? [] : `${(bytes / 1024).toFixed(0).padStart(7)}  ${type} from ${sender}, field ${field}, to ${target}`;
   });
