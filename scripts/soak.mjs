@@ -1,4 +1,4 @@
-// `npm run soak [-- SECONDS]`: the tests with constant load, for ten minutes by default, and all variants of tests that `npm test` shortens.
+// `npm run soak [-- SECONDS]`: the tests with constant load, for ten minutes by default, with all their variants.
 const seconds = process.argv[2] ?? '600';
 process.env.SOAK_SECONDS = seconds;
 const files = [

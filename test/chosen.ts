@@ -2,7 +2,7 @@ import { seededRandom } from '../src/kit/testkit/index.ts';
 
 /**
  * Chooses the values for this run, if the tests with the other values only make the same checks with a similar peer or setting. Only a
- * complete run of `npm test` chooses: it sets TEST_SEED. `npm run soak`, and runs of single files, use all values.
+ * complete run of `npm test` chooses: it sets TEST_SEED. Without this variable, other runs use all values.
  * @returns a function that returns the value for the `skip` option of a test: false, or why the value was left out
  */
 export function chooseSome<T>(count: number, values: readonly T[]): (value: unknown) => string | false {

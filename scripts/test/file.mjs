@@ -52,12 +52,12 @@ export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   if ((exit !== 0 || read(counts) === '' || isEmpty) && result.failed === 0) result.failed = 1;
   if (result.failed === 0) return { file, ...result, seconds, report: '' };
   const parts = [read(output), read(report), `exit: ${exit}${isLate ? `, killed after ${timeoutMs / 1000} s` : ''}`];
-  return { file, ...result, seconds, report: withSources(parts.join('\n')), excerpt: excerptOf(...parts) };
+  return { file, ...result, seconds, report: withSources(parts.join('\n')), excerpt: withSources(excerptOf(...parts)) };
 }
 
-/** The first error in the report, the last lines of the output, and the exit. Without stacks. */
+/** The first error in the report, the last lines of the output, and the exit. Of a stack, only the lines of test files. */
 function excerptOf(output, report, exit) {
-  const linesOf = (text) => text.split('\n').filter((line) => !/^\s*(at .*)?$/.test(line));
+  const linesOf = (text) => text.split('\n').filter((line) => line.includes('.test.js:') || !/^\s*(at .*)?$/.test(line));
   // A failed suite has no error of its own. The tests after a failed `before` are only cancelled.
   const isCause = (entry) => /^ *✖ .*\n.*\S/.test(entry) && !entry.includes('did not finish before its parent');
   const error = report.split(/^(?= *[▶✔✖﹣ℹ] )/m).find(isCause) ?? '';

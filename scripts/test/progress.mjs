@@ -3,7 +3,8 @@ import { root } from '../tools.mjs';
 
 const nameOf = (file) => relative(root, file);
 const clock = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, '0')}`;
-const withError = ({ file, excerpt }) => `- ${nameOf(file)}\n${excerpt.replace(/^/gm, '    ')}`;
+const commandOf = (file) => `${process.env.TEST_SEED ? `TEST_SEED=${process.env.TEST_SEED} ` : ''}npm test -- ${nameOf(file)}`;
+const withError = ({ file, excerpt }) => `- ${commandOf(file)}\n${excerpt.replace(/^/gm, '    ')}`;
 
 /** Prints a line for each test file, and the report of each file that failed. On a terminal, the last line shows what runs. */
 export class Progress {

@@ -13,7 +13,7 @@ const { withSecondAttempts } = await import(join(PACKAGE_FOLDER, 'scripts/test/s
 /** What a file does -> the error in the summary (undefined if the file passes), and its code. */
 const FILES = {
   'a test passes': [undefined, `it('a', () => {});`],
-  'a test fails': [/✖ a .*\n +Error: no/, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
+  'a test fails': [/✖ a .*\n +Error: no\n.*a-test-fails\.test\.js:2/, `it('a', () => { throw new Error('no'); }); it('b', () => {});`],
   'a hook fails': [/✖ a .*\n +Error: no/, `describe('a', () => { after(() => { throw new Error('no'); }); it('b', () => {}); });`],
   'the first hook fails': [/Error: no/, `describe('a', () => { before(() => { throw new Error('no'); }); it('b', () => {}); });`],
   'an error is very long': [/Error: x{100,300}\n/, `it('a', () => { throw new Error('x'.repeat(1e6)); });`],
@@ -77,7 +77,7 @@ describe('a file that fails at its first attempt', () => {
   it('fails the run and is named, although its second attempt passes', async (context) => {
     const text = await summary(context, 0, {});
     assert.match(text, /passed only at the second attempt:\n- test\/project\/layers\.test\.ts: this fails the run/);
-    assert.match(text, /failed:\n- test\/project\/layers\.test\.ts\n {4}a test: its error\n/);
+    assert.match(text, /failed:\n- (TEST_SEED=\d+ )?npm test -- test\/project\/layers\.test\.ts\n {4}a test: its error\n/);
     assert.match(text, /0 passed, 1 failed, 0 skipped\n$/);
   });
 

@@ -5,7 +5,7 @@ import { ManagedProcess } from '../../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import type { Joins } from './simulate-joins.ts';
 
-const seed = Math.floor(Math.random() * 2 ** 31);
+const seed = Number(process.env['TEST_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 it(`100 members join one after the other, and the bytes that each one sends grow with their number (seed ${seed})`, async () => {
   const joins: Joins = { dialect: 'csharp', seed, measured: [25, 100] };

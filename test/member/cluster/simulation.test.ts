@@ -6,7 +6,7 @@ import { programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { chooseSome } from '../../chosen.ts';
 import type { Simulation } from './simulate.ts';
 
-const seed = Number(env['SIMULATION_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const seed = Number(env['SIMULATION_SEED'] ?? env['TEST_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 const soakMs = (Number(env['SOAK_SECONDS'] ?? 0) / 3) * 1000;
 
 // The cost grows with the square of the number of members. `npm run soak` uses 100.
