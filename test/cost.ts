@@ -36,11 +36,15 @@ export function collidingNumbers(count: number): number[] {
 }
 
 /** Fails if a body takes much longer than the ordinary one. Relative times do not depend on the speed of the machine. */
-export function assertSimilarCost(ordinary: () => unknown, others: Iterable<readonly [name: string, read: () => unknown]>): void {
+export function assertSimilarCost(
+  ordinary: () => unknown,
+  others: Iterable<readonly [name: string, read: () => unknown]>,
+  maxRatio = MAX_RATIO,
+): void {
   // Throws if the ordinary body is rejected.
   ordinary();
   const ordinaryMs = Math.min(...Array.from({ length: 5 }, () => timeOf(ordinary)));
-  const limitMs = MAX_RATIO * ordinaryMs;
+  const limitMs = maxRatio * ordinaryMs;
   const slow: string[] = [];
   for (const [name, read] of others) {
     let bestMs = timeOf(read);

@@ -32,7 +32,7 @@ export function errorInReply({ headers, data }: Message, subject: string): Grain
   // Such a code could also come from this gateway, so the message names its source.
   const source = isApiErrorCode(reason) ? `${FROM_PROGRAM}${subject}: ` : '';
   const retryable = typeof body.retryable === 'boolean' ? body.retryable : isRetryable(reason);
-  return new GrainError(reason, source + message, { metadata: { ...metadataOf(body), retryable: String(retryable) } });
+  return new GrainError(reason, source + message, { metadata: Object.assign(metadataOf(body), { retryable: String(retryable) }) });
 }
 
 /** The error that the actor of a program replies with. */

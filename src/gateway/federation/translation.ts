@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import { isRetryable, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
 import { argumentProblem } from '../../member/cluster/index.ts';
@@ -132,7 +133,9 @@ export class Translation {
 
 /** C# errors have no metadata. Go callers can then read `retryable` from errors of both clusters in the same way. */
 function withRetryable(error: GrainErrorInfo): GrainErrorInfo {
-  return isRetryable(error.reason) ? { ...error, metadata: { retryable: 'true', ...error.metadata } } : error;
+  return isRetryable(error.reason)
+    ? { ...error, metadata: Object.fromEntries([['retryable', 'true'], ...entriesOf(error.metadata)]) }
+    : error;
 }
 
 function copyOf({ typeName, data, serializerId }: EncodedMessage): EncodedMessage {

@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import { isPlainObject } from './json-codec.ts';
 
 /**
@@ -6,7 +7,8 @@ import { isPlainObject } from './json-codec.ts';
  */
 export function freeze<S>(state: S): S {
   // A frozen part comes from the previous state, and all its parts are frozen too.
-  if ((Array.isArray(state) || isPlainObject(state)) && !Object.isFrozen(state))
-    for (const part of Object.values(Object.freeze(state))) freeze(part);
+  if (Object.isFrozen(state)) return state;
+  if (Array.isArray(state)) for (const part of Object.freeze(state)) freeze(part);
+  else if (isPlainObject(state)) for (const [, part] of entriesOf(Object.freeze(state))) freeze(part);
   return state;
 }

@@ -1,3 +1,4 @@
+import { entriesOf } from '../../common/entries-of.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import type { StateCodec } from './state-codec.ts';
 
@@ -24,7 +25,7 @@ function toJson(value: unknown, path: string, depth: number): unknown {
   if (Array.isArray(value)) return Array.from(value, (each, index) => toJson(each, `${path}[${index}]`, depth + 1));
   if (isPlainObject(value))
     return Object.fromEntries(
-      Object.entries(value)
+      entriesOf(value)
         .filter(([, field]) => field !== undefined)
         .map(([name, field]) => [checkName(name, path), toJson(field, `${path}.${name}`, depth + 1)]),
     );

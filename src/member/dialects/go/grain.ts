@@ -15,7 +15,7 @@ export const grain: GrainDialect = {
   ...errorReplies(GrainErrorResponseSchema, ({ message, reason, metadata }) => ({
     reason: reason || 'UNKNOWN',
     message: message || reason || 'UNKNOWN',
-    metadata: { ...metadata },
+    metadata,
   })),
 
   readReply(typeName, data): GrainReplyInfo {
