@@ -47,6 +47,9 @@ export function committedResults(): readonly PeerSummary[] {
 
 const SCENARIOS = readScenarios();
 
+/** C# fails this case in about one of five runs (cluster.md §2.4), so the table cannot show a result. */
+const RANDOM_IN_CSHARP = 'cluster/2.4/same-address';
+
 /** Runs all cases against a peer. */
 export async function testPeer(
   { name, kind, args, expected, clusterOnly }: TestedPeer,
@@ -59,5 +62,6 @@ export async function testPeer(
     strict: true,
     expected: () => ExpectedFailures.read(`${EXPECTED}/${expected}.txt`),
   });
-  return { report, summary: summaryOf(report, name) };
+  const cases = report.cases.filter(({ scenario }) => kind !== 'csharp' || scenario.id !== RANDOM_IN_CSHARP);
+  return { report, summary: summaryOf({ ...report, cases }, name) };
 }
