@@ -4,7 +4,7 @@ import type { Logger } from '../common/logger.ts';
 import { RecentProblems } from '../common/recent-problems.ts';
 import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
-import type { PartStatus, ReadinessReport } from './api/readiness.ts';
+import { type PartStatus, RECOVERY_MS, type ReadinessReport } from './api/readiness.ts';
 import { Turns } from './calls/turns.ts';
 import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
@@ -14,6 +14,7 @@ import type { SourceContext } from './clusters/kind-source.ts';
 import { KindSources } from './clusters/kind-sources.ts';
 import { Membership } from './clusters/membership.ts';
 import { statusOf } from './clusters/status.ts';
+import { Stores } from './clusters/stores.ts';
 import { UnhostedKinds } from './clusters/unhosted-kinds.ts';
 import { Certificates } from './config/certificates.ts';
 import type { GatewayConfig } from './config/index.ts';
@@ -76,6 +77,7 @@ class Gateway implements RunningGateway {
   readonly #memberships: readonly Membership[];
   readonly #catalog: KindCatalog;
   readonly #sources: KindSources;
+  readonly #stores: Stores;
   readonly #unhostedKinds: UnhostedKinds;
   readonly #access: Access;
   readonly #state: StateReader;
@@ -106,14 +108,15 @@ class Gateway implements RunningGateway {
     const actorMetrics = config.http && new ActorMetricsRegistry(registry);
 
     // The clusters, and the kinds that their members host.
+    const stores = new Stores(logger);
     const deps = { schemas, transcoder, limits, certificates, logger, store: hosted.store, telemetry: tracing && telemetry(opentelemetry) };
-    const memberships = config.memberships.map((each) => new Membership(each, { ...deps, metrics: actorMetrics?.of(each.name) }));
+    const memberships = config.memberships.map((each) => new Membership(each, { ...deps, stores, metrics: actorMetrics?.of(each.name) }));
     const catalog = new KindCatalog(memberships, schemas);
 
     // The kinds that this gateway hosts.
-    const context: SourceContext = { config, catalog, schemas, transcoder, turns, metrics, registry, logger };
+    const context: SourceContext = { config, catalog, stores, schemas, transcoder, turns, metrics, registry, logger };
     const sources = new KindSources([
-      new HostSource(hosted), // host
+      new HostSource(hosted, stores), // host
       new Federation(context), // federation
       new NatsSource(context), // nats.publish
       new Programs(context), // programs
@@ -129,9 +132,10 @@ class Gateway implements RunningGateway {
     this.#memberships = memberships;
     this.#catalog = catalog;
     this.#sources = sources;
+    this.#stores = stores;
 
     // What the APIs use. They are created in `start`.
-    this.clusters = new GrainCaller({ catalog, schemas, transcoder, limits, turns });
+    this.clusters = new GrainCaller({ catalog, stores, schemas, transcoder, limits, turns });
     this.#access = new Access(config.access, catalog);
     this.#unhostedKinds = new UnhostedKinds(config, catalog, schemas);
     this.#state = new StateReader({
@@ -168,7 +172,8 @@ class Gateway implements RunningGateway {
       for (const membership of this.#memberships) membership.updateKinds();
     };
     await within(this.#sources.prepare({ schemas: this.#schemas, nats }, updateKinds), MAX_START_MS, signal);
-    await within(Promise.all(this.#memberships.map((membership) => membership.start())), MAX_START_MS, signal);
+    const probed = within(this.#stores.start(), RECOVERY_MS);
+    await within(Promise.all([probed, ...this.#memberships.map((membership) => membership.start())]), MAX_START_MS, signal);
     for (const source of this.#sources.all) source.start?.();
     const joined = this.#memberships.filter(({ cluster }) => cluster.joined);
     const unhosted = joined.flatMap((membership) => this.#unhostedKinds.in(membership));
@@ -226,6 +231,7 @@ class Gateway implements RunningGateway {
     if (this.#closed) return;
     this.#closed = true;
     this.clusters.stopWaiting();
+    this.#stores.close();
     for (const source of this.#sources.all) source.close?.();
     const natsClosed = this.#nats?.close(AbortSignal.timeout(NATS_CLOSING_MS)).catch(() => {});
     // A NATS server that does not reply must not keep this process in its clusters.

@@ -1,9 +1,11 @@
+import { silentLogger } from '../../src/common/logger.ts';
 import type { CallNames, Resolved } from '../../src/gateway/api/clusters.ts';
 import { Turns } from '../../src/gateway/calls/turns.ts';
 import { GrainCaller } from '../../src/gateway/clusters/grain-caller.ts';
 import { KindCatalog } from '../../src/gateway/clusters/kind-catalog.ts';
 import { KindDirectory } from '../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../src/gateway/clusters/membership.ts';
+import { Stores } from '../../src/gateway/clusters/stores.ts';
 import type { LimitsConfig } from '../../src/gateway/config/index.ts';
 import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
 import type { Transcoder } from '../../src/gateway/transcode/transcode.ts';
@@ -41,7 +43,14 @@ export function callerOf(
   limits = {} as LimitsConfig,
 ) {
   for (const each of memberships as Membership[]) each.request ??= (...args) => each.cluster.request(args[0], args[1], args[2], args[3]);
-  return new GrainCaller({ catalog: catalogOf(memberships, schemas), schemas, transcoder, limits, turns: new Turns() });
+  return new GrainCaller({
+    catalog: catalogOf(memberships, schemas),
+    stores: new Stores(silentLogger),
+    schemas,
+    transcoder,
+    limits,
+    turns: new Turns(),
+  });
 }
 
 /** `Clusters.resolve` for fakes: the members of `m` host these kinds. */

@@ -25,6 +25,12 @@ export interface Resolved {
  */
 export interface Clusters extends ClusterClient {
   resolve(names: CallNames): Resolved;
+  /**
+   * Why the gateway cannot complete calls with these names now. Undefined if it sees no cause. It reads only its own state: the membership has
+   * not joined, no member hosts the kind, none of these members replies, the name is ambiguous, or the store of the kind fails its probes.
+   * A made-up kind has no host either. So if a message has chosen the kind, check `Resolved.isKnown` too.
+   */
+  outage(names: CallNames): string | undefined;
   /** @param resolved is updated if the call has to wait until this process has joined the cluster of the kind */
   call(call: AnyCall, resolved?: Resolved): Promise<GrainReply>;
   tell(call: AnyCall, resolved?: Resolved): Promise<void>;

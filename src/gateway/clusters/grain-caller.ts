@@ -30,7 +30,9 @@ import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
+import { Outages } from './outages.ts';
 import { errorForApis } from './reply-errors.ts';
+import type { Stores } from './stores.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
 
 const EMPTY_TYPE = 'google.protobuf.Empty';
@@ -40,6 +42,7 @@ const MAX_WAITING_BYTES = 256 * 1024 ** 2;
 
 export interface GrainCallerOptions {
   readonly catalog: KindCatalog;
+  readonly stores: Stores;
   readonly schemas: Pick<LiveSchemas, 'current'>;
   readonly transcoder: Transcoder;
   readonly limits: LimitsConfig;
@@ -50,6 +53,7 @@ export interface GrainCallerOptions {
 /** Calls actors for NATS, HTTP and streams. Converts the body to protobuf, sends the request and converts the reply. */
 export class GrainCaller implements Clusters {
   readonly #catalog: KindCatalog;
+  readonly #outages: Outages;
   readonly #schemas: Pick<LiveSchemas, 'current'>;
   readonly #transcoder: Transcoder;
   readonly #limits: LimitsConfig;
@@ -61,8 +65,9 @@ export class GrainCaller implements Clusters {
   readonly #leaving = new AbortController();
   #draining = false;
 
-  constructor({ catalog, schemas, transcoder, limits, turns }: GrainCallerOptions) {
+  constructor({ catalog, stores, schemas, transcoder, limits, turns }: GrainCallerOptions) {
     this.#catalog = catalog;
+    this.#outages = new Outages(catalog, stores);
     this.#schemas = schemas;
     this.#transcoder = transcoder;
     this.#limits = limits;
@@ -82,6 +87,10 @@ export class GrainCaller implements Clusters {
 
   resolve(names: CallNames): Resolved {
     return this.#catalog.resolve(names);
+  }
+
+  outage(names: CallNames): string | undefined {
+    return this.#outages.of(names);
   }
 
   kinds(): readonly KindInfo[] {
@@ -245,7 +254,7 @@ export class GrainCaller implements Clusters {
       if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
       return this.#convert(messageType, data, received.serializerId, call.accept);
     } catch (error) {
-      throw failureOf(error, call, this.#limits.maxTimeout);
+      throw await this.#outages.explain(failureOf(error, call, this.#limits.maxTimeout), resolved);
     } finally {
       this.#inFlight.end();
     }

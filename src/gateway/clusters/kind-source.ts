@@ -9,6 +9,7 @@ import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import type { KindCatalog } from './kind-catalog.ts';
 import type { Membership } from './membership.ts';
+import type { Stores } from './stores.ts';
 
 /**
  * A feature that hosts kinds in the clusters of the gateway: `host`, `federation`, `nats.publish` or `programs`. `gateway.ts` lists the
@@ -75,6 +76,8 @@ export interface KindOffer {
 export interface SourceContext {
   readonly config: GatewayConfig;
   readonly catalog: KindCatalog;
+  /** A source adds the stores that its kinds need. */
+  readonly stores: Stores;
   readonly schemas: LiveSchemas;
   readonly transcoder: Transcoder;
   readonly turns: Turns;

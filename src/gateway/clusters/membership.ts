@@ -16,6 +16,7 @@ import {
   type Persistence,
 } from '../../member/cluster/index.ts';
 import { type Dialect, dialects, isClusterDialect, MultipleActivations, TOPIC_KIND } from '../../member/dialects/index.ts';
+import { SaveFailed } from '../../member/state/exclusive-saves.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import { MAX_KINDS } from '../api/max-kinds.ts';
 import type { Certificates } from '../config/certificates.ts';
@@ -29,6 +30,7 @@ import type { KindSource } from './kind-source.ts';
 import { KindSources } from './kind-sources.ts';
 import { PeerTypes } from './peer-types.ts';
 import { Rejoin } from './rejoin.ts';
+import type { Stores } from './stores.ts';
 
 /** Why this process leaves a cluster when it can host other kinds. */
 const OTHER_KINDS = 'joining again with other kinds';
@@ -48,6 +50,8 @@ export interface MembershipDeps {
   readonly logger: Logger;
   /** See `ClusterOptions.store`. */
   readonly store?: Persistence | undefined;
+  /** Learns that an actor could not save its state. @default none */
+  readonly stores?: Stores;
   /** Receives the metrics of the actor system, also after rejoining. @default none */
   readonly metrics?: ActorMetrics | undefined;
   /** See `ClusterOptions.telemetry`. */
@@ -307,6 +311,7 @@ export class Membership {
     if (!isClusterDialect(this.dialect)) cluster.remote.guard.checkBodies((message) => transcoder.check(message));
     const { eventStream } = cluster.system;
     eventStream.subscribe(MultipleActivations, ({ kind }) => this.#countMultipleActivations(kind));
+    eventStream.subscribe(SaveFailed, ({ kind }) => void this.#deps.stores?.of(this.name, kind)?.suspect());
     eventStream.subscribe(ClusterTopology, (topology) => this.#rejoin.uses(cluster) && this.#onTopology(topology));
     eventStream.subscribe(ClientChanged, () => this.#watchers.emit());
     return cluster;

@@ -2,6 +2,7 @@ import { addressOf, type ClusterKind, kindName, type Member } from '../../member
 import type { KindSource } from '../clusters/kind-source.ts';
 import { homeClusterOf } from '../clusters/markers.ts';
 import type { Membership } from '../clusters/membership.ts';
+import type { Stores } from '../clusters/stores.ts';
 import { ConfigError } from '../config/index.ts';
 import type { Hosted } from './host-module.ts';
 
@@ -9,11 +10,13 @@ import type { Hosted } from './host-module.ts';
 export class HostSource implements KindSource {
   /** `kindsIn` runs code of the user. */
   readonly isFixed = true;
-  readonly #module: Pick<Hosted, 'kindsIn'>;
+  readonly #module: Hosted;
+  readonly #stores: Stores;
   /** Names of the kinds that the module has returned last. */
   readonly #names = new Map<Membership, readonly string[]>();
 
-  constructor(module: Pick<Hosted, 'kindsIn'>) {
+  constructor(module: Hosted, stores: Stores) {
+    this.#stores = stores;
     this.#module = module;
   }
 
@@ -23,6 +26,10 @@ export class HostSource implements KindSource {
     const kinds = this.#module.kindsIn({ name, dialect: config.dialect });
     const names = kinds.map((kind) => kindName(kind, config.dialect));
     this.#names.set(membership, names);
+    for (const [index, { store = this.#module.store }] of kinds.entries()) {
+      const kind = names[index]!;
+      if (store !== undefined) this.#stores.add(store === this.#module.store ? 'host' : `host/${name}/${kind}`, () => store, name, kind);
+    }
     if (!membership.isOnlyClient || kinds.length === 0) return kinds;
     const reason = config.role === 'client' ? 'its role is client' : 'its members store identities';
     const message = `cannot be hosted in the membership ${name} (${names.join(', ')}), because ${reason}: name another membership in host.in, or let the module return no kinds for this one`;

@@ -9,6 +9,7 @@ import { parseJson } from '../transcode/json-text.ts';
 export interface StateStore {
   /** A function, because the gateway connects to NATS after it has created its kinds. */
   readonly store: () => Persistence;
+  readonly onSaveFailed: () => void;
   /** The store deletes a state this long after its last change, in ms. Undefined = never. */
   readonly ttlMs: number | undefined;
   /** Limits the memory of the states that activations keep between their calls. */
@@ -55,7 +56,14 @@ export class ProgramState {
    * @param json null deletes the state
    * @throws the errors of `Persistence.save`
    */
-  async replace({ version }: Snapshot, json: Uint8Array | null): Promise<void> {
+  replace(snapshot: Snapshot, json: Uint8Array | null): Promise<void> {
+    return this.#replace(snapshot, json).catch((error: unknown) => {
+      if (error instanceof ProtogateError && error.code === 'UNREACHABLE') this.#shared.onSaveFailed();
+      throw error;
+    });
+  }
+
+  async #replace({ version }: Snapshot, json: Uint8Array | null): Promise<void> {
     const { store, ttlMs = Number.POSITIVE_INFINITY } = this.#shared;
     const expiresMs = performance.now() + ttlMs;
     this.forget();

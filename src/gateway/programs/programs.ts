@@ -1,5 +1,4 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
-import { toError } from '../../common/errors.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
@@ -36,7 +35,6 @@ export class Programs implements KindSource {
   readonly #memory = new ByteBudget(MAX_CACHED_BYTES);
   /** By the name of the bucket. */
   readonly #stores = new Map<string, NatsStore>();
-  readonly #closed = new AbortController();
   /** Undefined until `connect`. */
   #requester: Requester | undefined;
 
@@ -56,7 +54,6 @@ export class Programs implements KindSource {
     });
   }
 
-  /** Opens the buckets in the background, so that the log names their problems before the first call. */
   connect(connection: NatsConnection): void {
     const { config, logger } = this.#context;
     if (config.programs.length === 0) return;
@@ -64,9 +61,7 @@ export class Programs implements KindSource {
     for (const { state } of config.programs) {
       if (state === undefined || this.#stores.has(state.bucket)) continue;
       const { bucket, replicas, ttl = 0 } = state;
-      const store = new NatsStore({ connection, bucket, replicas, ttlMs: ttl, logger });
-      this.#stores.set(bucket, store);
-      void this.#open(store, bucket, connection);
+      this.#stores.set(bucket, new NatsStore({ connection, bucket, replicas, ttlMs: ttl, logger }));
     }
   }
 
@@ -92,7 +87,6 @@ export class Programs implements KindSource {
 
   /** Ends the calls in flight with an error. */
   close(): void {
-    this.#closed.abort();
     this.#requester?.close();
     for (const store of this.#stores.values()) store.close();
   }
@@ -103,7 +97,7 @@ export class Programs implements KindSource {
 
   /** Returns undefined until the schemas define the kind. */
   #host(entry: ProgramConfig, membership: Membership): HostedProgram | undefined {
-    const { config, schemas, transcoder, turns, metrics, logger } = this.#context;
+    const { config, schemas, transcoder, turns, metrics, stores, logger } = this.#context;
     const { limits } = config;
     const service = schemas.current.findService(entry.kind);
     if (service === undefined) return undefined;
@@ -120,9 +114,16 @@ export class Programs implements KindSource {
       capacity: new CallCapacity({ maxCalls: limits.inFlight, maxBytes: limits.inFlightBytes }),
     });
     const { state } = entry;
+    const states = state && {
+      store: () => this.#stores.get(state.bucket)!,
+      onSaveFailed: () => void stores.of(entry.in, name)?.suspect(),
+      ttlMs: state.ttl,
+      memory: this.#memory,
+    };
+    if (state && states) stores.add(`bucket/${state.bucket}`, states.store, entry.in, name);
     const shared: ProgramKind = {
       ...{ program, path, isReentrant: entry.reentrant, isDraining: () => this.#draining.has(membership) },
-      states: state && { store: () => this.#stores.get(state.bucket)!, ttlMs: state.ttl, memory: this.#memory },
+      states,
       logger: logger.child({ membership: entry.in }),
     };
     const kind: ClusterKind = {
@@ -135,16 +136,5 @@ export class Programs implements KindSource {
     const hosted = { kinds: [kind, programMarker(name)], path };
     this.#hosted.set(entry, hosted);
     return hosted;
-  }
-
-  /** Never rejects. Each call tries again. */
-  async #open(store: NatsStore, bucket: string, connection: NatsConnection): Promise<void> {
-    const { signal } = this.#closed;
-    try {
-      await connection.ready(signal);
-      await store.durability(signal);
-    } catch (error) {
-      if (!signal.aborted) this.#context.logger.error({ bucket }, `programs cannot store their state: ${toError(error).message}`);
-    }
   }
 }

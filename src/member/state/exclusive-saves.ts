@@ -6,6 +6,15 @@ import { nameOf } from './state-key.ts';
 /** After these errors the stored state is unchanged. After any other error it may have changed. */
 const STATE_UNCHANGED = new Set(['TOO_LARGE', 'BAD_REQUEST']);
 
+/** Published on the event stream if a store has not confirmed a change. */
+export class SaveFailed {
+  readonly kind: string;
+
+  constructor(kind: string) {
+    this.kind = kind;
+  }
+}
+
 /**
  * Executes the changes that one activation makes in a store. If its memory may be outdated after an error, the activation ends, and the next message
  * creates a new one from the stored state.
@@ -47,6 +56,7 @@ export class ExclusiveSaves {
     const { cluster, identity, kind, self } = this.#init;
     this.#failure = error;
     if (error.reason === 'STATE_CONFLICT') reportMultipleActivations(cluster.system, new MultipleActivations(identity, kind, self));
+    else cluster.system.eventStream.publish(new SaveFailed(kind));
     cluster.system.root.stop(self);
   }
 }

@@ -29,13 +29,14 @@ const MAX_UNRECEIVED_MS = 30 * 24 * 3_600_000;
  * @param options `store`: default `ClusterOptions.store`
  */
 export function remindersKind(options: { readonly store?: Persistence } = {}): ClusterKind {
-  return defineGrain({
+  const kind = defineGrain({
     service: Reminders,
     kind: REMINDERS_KIND,
     alwaysActive: GROUPS,
     reentrant: true,
     create: (init) => new ReminderGroup(init, options),
   });
+  return { ...options, ...kind };
 }
 
 type ReminderId = Pick<SetReminderRequest, 'kind' | 'identity' | 'name'>;

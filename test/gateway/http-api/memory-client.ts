@@ -78,6 +78,10 @@ export class MemoryClient implements Clusters {
     return name === called;
   }
 
+  outage(_names: CallNames): string | undefined {
+    return undefined;
+  }
+
   resolve(names: CallNames): Resolved {
     return resolveIn(['Echo'], names);
   }

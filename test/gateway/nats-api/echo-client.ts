@@ -85,6 +85,10 @@ export class EchoClient implements Clusters {
     return name === called;
   }
 
+  outage(_names: CallNames): string | undefined {
+    return undefined;
+  }
+
   resolve(names: CallNames): Resolved {
     return resolveIn(
       this.hosted.map(({ kind }) => kind),

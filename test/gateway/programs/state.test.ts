@@ -192,7 +192,7 @@ it('states stay in memory only up to a total size', async () => {
   const store = new MemoryStore();
   const memory = new ByteBudget(10);
   const [first, second] = ['a', 'b'].map(
-    (identity) => new ProgramState({ store: () => store, ttlMs: undefined, memory }, { kind: 'K', identity }),
+    (identity) => new ProgramState({ store: () => store, onSaveFailed() {}, ttlMs: undefined, memory }, { kind: 'K', identity }),
   );
   for (const state of [first!, second!]) await state.replace(await state.read(), Buffer.from('123456'));
   assert.equal(Buffer.from((await second!.read()).json!).toString(), '123456');

@@ -3,6 +3,7 @@ import { ProtogateError } from '../../../common/errors.ts';
 import type { Actor, PID } from '../../actor/index.ts';
 import { type DialectName, dialects } from '../../dialects/index.ts';
 import type { Cluster } from '../cluster.ts';
+import type { Persistence } from './persistence.ts';
 
 /** Identifies an activation. Go calls it ClusterInit, and C# reads it from the context. */
 export interface ClusterInit {
@@ -69,6 +70,11 @@ export interface ClusterKind {
    * @default false: such activations count for `ClusterOptions.maxActivations` until their window has ended
    */
   readonly passivatesInWindow?: boolean;
+  /**
+   * The store that the actors pass to their `StoredState` or `EventLog`. Only a gateway reads it: it reports when this store cannot be used.
+   * @default the `store` of the module in `host`
+   */
+  readonly store?: Persistence;
 }
 
 /**

@@ -1,0 +1,134 @@
+import { ProtogateError, toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
+import type { Logger } from '../../common/logger.ts';
+import { orAborted, withTimeLimit } from '../../common/waiting.ts';
+import { NEW, type Persistence, type StateKey } from '../../member/state/index.ts';
+
+/** No caller can reach this key, because kinds that begin with `$` have no actors. */
+const PROBE_KEY: StateKey = { kind: '$probe', identity: 'gateway' };
+const PROBE_STATE = new TextEncoder().encode('{}');
+/** Pause between two probes, in ms. */
+const PROBE_INTERVAL_MS = 2000;
+/** A store of the user may never reply. */
+const PROBE_TIMEOUT_MS = 6000;
+
+/** The stores of the kinds that this gateway hosts. */
+export class Stores {
+  readonly #logger: Logger;
+  readonly #byName = new Map<string, StoreProbe>();
+  /** By membership and kind. */
+  readonly #byKind = new Map<string, StoreProbe>();
+  readonly #closed = new AbortController();
+  #isStarted = false;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  get all(): readonly StoreProbe[] {
+    return [...this.#byName.values()];
+  }
+
+  /**
+   * Records that a kind needs a store. Kinds that share a store pass the same name.
+   * @param store a function, because some stores exist only after the start
+   * @param kind full name
+   */
+  add(name: string, store: () => Persistence, membership: string, kind: string): void {
+    const probe = this.#byName.get(name) ?? new StoreProbe(name, store, this.#logger, this.#closed.signal);
+    probe.store = store;
+    this.#byName.set(name, probe);
+    this.#byKind.set(`${membership} ${kind}`, probe);
+    if (this.#isStarted) void probe.run();
+  }
+
+  /** The store of a kind. Undefined if this gateway knows none. @param kind full name */
+  of(membership: string, kind: string): StoreProbe | undefined {
+    return this.#byKind.size === 0 ? undefined : this.#byKind.get(`${membership} ${kind}`);
+  }
+
+  /** Starts the probes, and resolves after the first probe of each store. Never rejects. */
+  async start(): Promise<void> {
+    this.#isStarted = true;
+    await Promise.all(this.all.map((probe) => probe.run()));
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+}
+
+/**
+ * Finds out whether a store can be used. Only its own requests with a fixed key decide this, because the key or the state of an actor can be the
+ * cause of an error. It usually only reads. After a failed call it also writes, until a write has succeeded.
+ */
+export class StoreProbe {
+  readonly name: string;
+  store: () => Persistence;
+  readonly #logger: Logger;
+  readonly #closed: AbortSignal;
+  #wasProbed = false;
+  #failure: string | undefined;
+  #mustWrite = false;
+  /** In ms of `performance.now`. */
+  #nextWriteMs = 0;
+  #running: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(name: string, store: () => Persistence, logger: Logger, closed: AbortSignal) {
+    this.name = name;
+    this.store = store;
+    this.#logger = logger;
+    this.#closed = closed;
+    closed.addEventListener('abort', () => clearTimeout(this.#timer), { once: true });
+  }
+
+  /** Why the store cannot be used. Undefined if the last probe has succeeded. */
+  get problem(): string | undefined {
+    return this.#wasProbed ? this.#failure : `the store ${this.name} has not replied yet`;
+  }
+
+  /** Call it after an error that the store may have caused. Resolves when the probe in progress has ended, if there is one. Never rejects. */
+  async suspect(): Promise<void> {
+    this.#mustWrite = true;
+    await (performance.now() < this.#nextWriteMs ? this.#running : this.run());
+  }
+
+  /** Probes now, and then periodically. Never rejects. */
+  run(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#running ??= this.#probe().finally(() => {
+      this.#running = undefined;
+      if (!this.#closed.aborted) this.#timer = setTimeout(() => void this.run(), PROBE_INTERVAL_MS).unref();
+    });
+    return this.#running;
+  }
+
+  async #probe(): Promise<void> {
+    if (this.#closed.aborted) return;
+    try {
+      await withTimeLimit(PROBE_TIMEOUT_MS, this.#closed, (signal) => orAborted(this.#use(this.store(), signal), signal));
+      if (this.#failure !== undefined) this.#logger.info({}, `the store ${this.name} can be used again`);
+      this.#failure = undefined;
+    } catch (thrown) {
+      if (this.#closed.aborted) return;
+      this.#failure = `the store ${this.name} cannot be used: ${toError(thrown).message}`;
+      limited(this.#logger, 'store probe', this.name, { intervalMs: 60_000 })?.error({}, this.#failure);
+    }
+    this.#wasProbed = true;
+  }
+
+  async #use(store: Persistence, signal: AbortSignal): Promise<void> {
+    if (this.#mustWrite) this.#nextWriteMs = performance.now() + PROBE_INTERVAL_MS;
+    const stored = await store.load(PROBE_KEY, signal);
+    if (!this.#mustWrite) return;
+    try {
+      await store.delete(PROBE_KEY, await store.save(PROBE_KEY, PROBE_STATE, stored?.version ?? NEW, signal), signal);
+    } catch (error) {
+      // A conflict proves that another gateway has just written the key.
+      if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
+    }
+    signal.throwIfAborted();
+    this.#mustWrite = false;
+  }
+}
