@@ -2,7 +2,7 @@
 // A name belongs here if a page describes it, or if a program needs it for a public signature. test/project/package/exports.txt lists all.
 
 export type { PemFiles, Renewable } from './common/certificate.ts';
-export { type ApiErrorCode, type ErrorCode, ProtogateError } from './common/errors.ts';
+export { type ApiErrorCode, type CallOutcome, type ErrorCode, ProtogateError } from './common/errors.ts';
 export { type LogFields, type Logger, silentLogger } from './common/logger.ts';
 export type { Secret } from './common/secret.ts';
 export type {

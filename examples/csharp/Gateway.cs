@@ -44,8 +44,8 @@ public sealed class Gateway(INatsClient nats, string prefix = "grain")
 
         if (reply.Headers?.ContainsKey("Grain-Error") == true)
         {
-            var (code, message, retryable) = JsonSerializer.Deserialize<GrainError>(reply.Data, Json)!;
-            throw new GrainException(code, message, retryable);
+            var (code, message, retryable, outcome) = JsonSerializer.Deserialize<GrainError>(reply.Data, Json)!;
+            throw new GrainException(code, message, retryable, outcome);
         }
         return JsonSerializer.Deserialize<TReply>(reply.Data, Json)!;
     }
@@ -65,15 +65,18 @@ public sealed class Gateway(INatsClient nats, string prefix = "grain")
     /// <summary>Escapes a part of a subject: dots, whitespace and wildcards become %XX, as in a URL.</summary>
     static string Token(string text) => Uri.EscapeDataString(text).Replace(".", "%2E");
 
-    sealed record GrainError(string Code, string Message, bool Retryable);
+    sealed record GrainError(string Code, string Message, bool Retryable, string Outcome);
 }
 
 /// <summary>An error reply of the gateway.</summary>
-public sealed class GrainException(string code, string message, bool retryable) : Exception(message)
+public sealed class GrainException(string code, string message, bool retryable, string outcome) : Exception(message)
 {
     /// <summary>A stable code, such as <c>TIMEOUT</c> or <c>NO_SUCH_KIND</c>.</summary>
     public string Code => code;
 
     /// <summary>Whether the same call can succeed later.</summary>
     public bool Retryable => retryable;
+
+    /// <summary><c>not-applied</c>, or <c>unknown</c> if the actor may have processed the call.</summary>
+    public string Outcome => outcome;
 }

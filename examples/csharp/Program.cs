@@ -25,7 +25,7 @@ try
 }
 catch (GrainException error)
 {
-    Console.WriteLine($"{error.Code} {(error.Retryable ? "try again later:" : "do not retry:")} {error.Message}");
+    Console.WriteLine($"{error.Code} {(error.Retryable && error.Outcome == "not-applied" ? "try again later:" : "do not retry:")} {error.Message}");
 }
 
 record HelloRequest(string Name);

@@ -22,6 +22,7 @@ type GrainError struct {
 	Code      string `json:"code"` // stable: TIMEOUT, NO_SUCH_KIND, …
 	Message   string `json:"message"`
 	Retryable bool   `json:"retryable"`
+	Outcome   string `json:"outcome"` // "unknown": the actor may have processed the call
 }
 
 func (e *GrainError) Error() string { return e.Message }
@@ -125,7 +126,7 @@ func run() error {
 		return err
 	}
 	again := "do not retry:"
-	if failure.Retryable {
+	if failure.Retryable && failure.Outcome == "not-applied" {
 		again = "try again later:"
 	}
 	fmt.Println(failure.Code, again, failure)

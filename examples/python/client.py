@@ -14,10 +14,11 @@ import nats
 class GrainError(Exception):
     """An error reply: a stable code, a text, and whether a retry can succeed."""
 
-    def __init__(self, code: str, message: str, retryable: bool):
+    def __init__(self, code: str, message: str, retryable: bool, outcome: str):
         super().__init__(message)
         self.code = code
         self.retryable = retryable
+        self.outcome = outcome  # "unknown": the actor may have processed the call
 
 
 def token(text: str) -> str:
@@ -40,7 +41,7 @@ class Gateway:
         )
         if reply.headers and "Grain-Error" in reply.headers:
             error = json.loads(reply.data)
-            raise GrainError(error["code"], error["message"], error["retryable"])
+            raise GrainError(error["code"], error["message"], error["retryable"], error["outcome"])
         return json.loads(reply.data)
 
     async def tell(self, kind, identity, method, argument):
@@ -66,7 +67,8 @@ async def main():
     try:
         await gateway.call("Nobody", "x", "SayHello", {}, timeout=2)
     except GrainError as error:
-        print(error.code, "try again later:" if error.retryable else "do not retry:", error)
+        is_safe = error.retryable and error.outcome == "not-applied"
+        print(error.code, "try again later:" if is_safe else "do not retry:", error)
 
     await nc.drain()
 

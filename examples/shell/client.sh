@@ -3,7 +3,7 @@
 #   NATS_URL=nats://127.0.0.1:4222 ./client.sh
 set -eu
 
-# call SUBJECT JSON [HEADER…]: prints the reply. Returns 1 if it is an error: {code,message,retryable}.
+# call SUBJECT JSON [HEADER…]: prints the reply. Returns 1 if it is an error: {code,message,retryable,outcome}.
 call() {
 	subject=$1 body=$2
 	shift 2
@@ -25,7 +25,7 @@ call grain.Counter.shell%2Evisits.Increment '{"delta":"1"}'
 
 if ! error=$(call grain.Nobody.x.SayHello '{}'); then
 	case $error in
-	*'"retryable":true'*) echo "try again later: $error" ;;
+	*'"retryable":true,"outcome":"not-applied"'*) echo "try again later: $error" ;;
 	*) echo "do not retry: $error" ;;
 	esac
 fi

@@ -38,10 +38,15 @@ export function exitCodeOf(error: unknown): ExitCode {
   }
 }
 
-export function printError(error: Error, { stderr, command }: Pick<CliContext, 'stderr' | 'command'>, json: boolean): void {
+/** @param isCall the command sends a message to an actor, so its errors have an outcome */
+export function printError(error: Error, { stderr, command }: Pick<CliContext, 'stderr' | 'command'>, json: boolean, isCall = false): void {
   const { code, retryable } = error instanceof ProtogateError ? error : { code: undefined, retryable: false };
   const message = withCommandName(error.message, command);
-  if (json) writeJson(stderr, { code, message, retryable });
+  const outcome = isCall && error instanceof ProtogateError ? error.outcome : undefined;
+  if (json) writeJson(stderr, { code, message, retryable, outcome });
   else if (code === 'CONFIG_INVALID') stderr.write(`${message}\n`);
-  else stderr.write(`protogate: ${code === undefined ? '' : `${code}: `}${printable(message)}\n`);
+  else
+    stderr.write(
+      `protogate: ${code === undefined ? '' : `${code}: `}${printable(message)}${outcome === undefined ? '' : ` (outcome: ${outcome})`}\n`,
+    );
 }

@@ -2,10 +2,13 @@ import { once } from 'node:events';
 import { type Agent, request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { text as readAll } from 'node:stream/consumers';
-import { isApiErrorCode, ProtogateError, toError } from '../common/errors.ts';
+import { isApiErrorCode, notApplied, ProtogateError, toError } from '../common/errors.ts';
 import type { Secret } from '../common/secret.ts';
 import { formatDuration } from '../common/units.ts';
 import { ReturnedError } from './exit.ts';
+
+/** Errors of Node.js that occur only before the request is written. */
+const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$|CERT|SIGNATURE/;
 
 /** The address of a gateway's HTTP API, with credentials. */
 export interface GatewayAddress {
@@ -122,10 +125,13 @@ export function identityHeader(identity: string, others: Readonly<Record<string,
 
 function toProtogateError({ url, source }: GatewayAddress, status: number, body: string): ProtogateError {
   try {
-    const { code, message, retryable } = JSON.parse(body);
+    const { code, message, retryable, outcome } = JSON.parse(body);
     // The message is for users of the HTTP API. Here, an option sets the header.
     const text = String(message).replace(/the header Grain-Membership:?/, '--membership');
-    if (isApiErrorCode(code)) return new ReturnedError(code, text, { retryable: retryable === true });
+    if (isApiErrorCode(code)) {
+      const error = new ReturnedError(code, text, { retryable: retryable === true });
+      return outcome === 'not-applied' ? notApplied(error) : error;
+    }
   } catch {
     // Not JSON: another server.
   }
@@ -137,9 +143,11 @@ function toProtogateError({ url, source }: GatewayAddress, status: number, body:
 
 function unreachable({ url, source }: GatewayAddress, cause: Error): ProtogateError {
   const reason = (cause as NodeJS.ErrnoException).code ?? toError(cause).message;
-  return new ProtogateError('UNREACHABLE', `no gateway at ${url.origin} (${reason}). This address is ${source}: ${remedyFor(reason)}`, {
-    cause,
-  });
+  const isUnsent = NOT_CONNECTED.test(reason) || (cause as NodeJS.ErrnoException).syscall === 'connect';
+  const problem = isUnsent ? 'no gateway at' : 'no response from';
+  const text = `${problem} ${url.origin} (${reason}). This address is ${source}: ${remedyFor(reason)}`;
+  const error = new ProtogateError('UNREACHABLE', text, { cause });
+  return isUnsent ? notApplied(error) : error;
 }
 
 function remedyFor(reason: string): string {

@@ -62,7 +62,7 @@ export async function runCli(args: readonly string[], context: CliContext): Prom
   } catch (error) {
     if (error instanceof Exit) return error.code;
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    printError(toError(error), context, json);
+    printError(toError(error), context, json, ['call', 'tell'].includes(program.args[0] ?? ''));
     return exitCodeOf(error);
   }
 }

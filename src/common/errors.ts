@@ -43,13 +43,19 @@ const ALL: Readonly<Record<string, { readonly retryable: boolean }>> = { ...API_
 export type ApiErrorCode = keyof typeof API_ERRORS;
 export type ErrorCode = ApiErrorCode | keyof typeof LIBRARY_ERRORS;
 
+/** `not-applied`: the actor has not processed the call, and never will. `unknown`: it may have processed it, or may still do so. */
+export type CallOutcome = 'not-applied' | 'unknown';
+
 /**
  * The base class of all protogate errors. `code` is stable (docs/ERRORS.md). `retryable` is true when the same call can succeed later.
+ * `outcome` says whether the actor may have processed the call already.
  * `message` can be logged, so it contains no values of a message body. The caller gets `textForCaller`, which can contain them.
  */
 export class ProtogateError extends Error {
   readonly code: ErrorCode;
   readonly retryable: boolean;
+  /** Each error begins as `unknown`. Only the code that knows how far a call got changes that, with `notApplied`. */
+  readonly outcome: CallOutcome = 'unknown';
   // Private, so that `inspect` and loggers do not print it.
   readonly #textForCaller: string | undefined;
   readonly #summary: string;
@@ -96,6 +102,28 @@ export class ProtogateError extends Error {
     this.message += text;
     this.#addition += text;
   }
+
+  /** Returns a copy of the same class, because several calls can fail with one error object. */
+  withOutcome(outcome: CallOutcome): this {
+    const options = { cause: this.cause, textForCaller: this.#textForCaller, remedy: this.#remedy };
+    const copy: this = Reflect.construct(ProtogateError, [this.code, this.#summary, options], this.constructor);
+    copy.append(this.#addition);
+    return Object.assign(copy, this, { outcome, stack: this.stack });
+  }
+}
+
+/** Returns the error of a call that has certainly reached no actor, in any attempt. Other values than a ProtogateError stay as they are. */
+export function notApplied<T>(thrown: T): T {
+  return thrown instanceof ProtogateError && thrown.outcome !== 'not-applied' ? thrown.withOutcome('not-applied') : thrown;
+}
+
+export function isNotApplied(thrown: unknown): boolean {
+  return thrown instanceof ProtogateError && thrown.outcome === 'not-applied';
+}
+
+/** Returns an error that replaces `original` as the error of the same call, with its outcome. */
+export function inPlaceOf<T extends ProtogateError>(original: unknown, error: T): T {
+  return isNotApplied(original) ? notApplied(error) : error;
 }
 
 /** Whether an error with this code or reason is retryable, unless the error itself says something else. */
@@ -107,14 +135,16 @@ export function isApiErrorCode(code: string): code is ApiErrorCode {
   return Object.hasOwn(API_ERRORS, code);
 }
 
+export function isErrorCode(code: string): code is ErrorCode {
+  return isApiErrorCode(code) || Object.hasOwn(LIBRARY_ERRORS, code);
+}
+
 export type ApiError = ProtogateError & { readonly code: ApiErrorCode };
 
 /** Returns the error to send to a caller. Unexpected errors become INTERNAL without details. The details are only logged. */
 export function apiErrorOf(thrown: unknown): ApiError {
   if (thrown instanceof ProtogateError && isApiErrorCode(thrown.code)) return thrown as ApiError;
-  return new ProtogateError('INTERNAL', 'internal error of the gateway; see its log', {
-    cause: thrown,
-  }) as ApiError;
+  return inPlaceOf(thrown, new ProtogateError('INTERNAL', 'internal error of the gateway; see its log', { cause: thrown })) as ApiError;
 }
 
 /** Converts any thrown value to an Error, for logs and causes. */

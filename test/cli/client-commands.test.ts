@@ -253,7 +253,7 @@ describe('protogate call', () => {
 describe('exit codes', () => {
   it('1 if the gateway returns an error', async () => {
     const { code, stdout, stderr } = await run(['call', 'Echo', 'r', 'Fail'], { env });
-    assert.deepEqual([code, stdout, stderr], [1, '', 'protogate: GRAIN_FAILED: the grain rejected the call\n']);
+    assert.deepEqual([code, stdout, stderr], [1, '', 'protogate: GRAIN_FAILED: the grain rejected the call (outcome: unknown)\n']);
     assert.equal((await run(['where', 'Nope', 'r'], { env })).code, 1);
   });
 
@@ -319,6 +319,11 @@ describe('exit codes', () => {
     assert.deepEqual(await run(['where', 'Echo', 'r'], { env }), { code: 1, stdout: '', stderr });
   });
 
+  it('a call that reaches no gateway is not applied', async () => {
+    const { stderr } = await run(['call', 'Echo', 'r', 'Echo', '--no-resend', '--url', 'http://127.0.0.1:1']);
+    assert.match(stderr, /\(outcome: not-applied\)\n$/);
+  });
+
   it('4 if the call times out or the gateway hangs', async () => {
     assert.equal((await run(['call', 'Echo', 'r', 'Slow'], { env })).code, 4);
     const hanging = createServer(() => {}).listen(0, '127.0.0.1');
@@ -339,7 +344,12 @@ describe('exit codes', () => {
   it('with --json, errors are printed as JSON to stderr', async () => {
     const { stdout, stderr } = await run(['call', 'Echo', 'r', 'Fail', '--json'], { env });
     assert.equal(stdout, '');
-    assert.deepEqual(JSON.parse(stderr), { code: 'GRAIN_FAILED', message: 'the grain rejected the call', retryable: false });
+    assert.deepEqual(JSON.parse(stderr), {
+      code: 'GRAIN_FAILED',
+      message: 'the grain rejected the call',
+      retryable: false,
+      outcome: 'unknown',
+    });
     const wrong = await run(['members', '--nope', '--json'], { env });
     assert.deepEqual([wrong.code, wrong.stdout], [2, '']);
     assert.deepEqual(JSON.parse(wrong.stderr), { message: "unknown option '--nope'", retryable: false });

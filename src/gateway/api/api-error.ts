@@ -1,8 +1,11 @@
-import { type ApiError, apiErrorOf, isApiErrorCode, ProtogateError } from '../../common/errors.ts';
+import { type ApiError, apiErrorOf, inPlaceOf, isApiErrorCode, ProtogateError } from '../../common/errors.ts';
 
 /** Converts the error of a call to one with an API error code. Other errors are bugs: their message is only logged. */
 export function toApiError(error: unknown): ApiError {
-  if (!(error instanceof ProtogateError)) return apiErrorOf(error);
+  return error instanceof ProtogateError ? inPlaceOf(error, withApiCode(error)) : apiErrorOf(error);
+}
+
+function withApiCode(error: ProtogateError): ApiError {
   const { message } = error;
   switch (error.code) {
     case 'WIRE_REFUSED':

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { detached } from '../../common/excerpt.ts';
+import { detached, excerpt } from '../../common/excerpt.ts';
 import { parseCallTimeout } from './call-timeout.ts';
 import type { ContentType } from './cluster-client.ts';
 import { CONTENT_TYPES, parseAccept, parseContentType } from './media-type.ts';
@@ -10,6 +10,8 @@ export interface CallHeaders {
   readonly identity: string | undefined;
   readonly messageType: string | undefined;
   readonly timeoutMs: number | undefined;
+  /** See `CallBase.resend`. */
+  readonly resend: boolean | undefined;
   readonly contentType: ContentType;
   readonly accept: ContentType;
   readonly traceparent: string | undefined;
@@ -19,12 +21,16 @@ export interface CallHeaders {
   readonly isFromGateway?: boolean;
 }
 
+/** The header of an error with its `outcome`. */
+export const OUTCOME_HEADER = 'Grain-Outcome';
+
 /** Shared by all messages without headers. */
 export const NO_HEADERS: CallHeaders = Object.freeze({
   membership: undefined,
   identity: undefined,
   messageType: undefined,
   timeoutMs: undefined,
+  resend: undefined,
   contentType: 'application/json',
   accept: 'application/json',
   traceparent: undefined,
@@ -38,7 +44,7 @@ export class NotAcceptable extends ProtogateError {}
 const ESCAPED = /^(?:[\w.~!'()*-]|%[\da-f]{2})+$/i;
 const NOT_ASCII = /[^\x20-\x7e]/;
 /** A program that forwards a reply or a dead letter can also forward these headers. */
-const OF_OTHERS: ReadonlySet<string> = new Set(['grain-error', 'grain-message-id']);
+const OF_OTHERS: ReadonlySet<string> = new Set(['grain-error', 'grain-outcome', 'grain-message-id']);
 const WORD_START = /(?:^|-)[a-z]/g;
 
 /** Like `NO_HEADERS`, for a fixed format of the body. */
@@ -64,6 +70,7 @@ export function readCallHeaders(
   let escapedIdentity: string | undefined;
   let messageType: string | undefined;
   let timeout: string | undefined;
+  let resend: string | undefined;
   let type: string | undefined;
   let accept: string | undefined;
   const passedOn: Record<string, string> = {};
@@ -85,6 +92,9 @@ export function readCallHeaders(
           break;
         case 'grain-timeout':
           timeout = onlyValue(name, value, timeout);
+          break;
+        case 'grain-resend':
+          resend = onlyValue(name, value, resend);
           break;
         case 'content-type':
           if (fixed === undefined) type = onlyValue(name, value, type);
@@ -123,11 +133,20 @@ export function readCallHeaders(
     identity: identityOf(identity, escapedIdentity),
     messageType,
     timeoutMs: timeout === undefined ? undefined : parseCallTimeout(timeout),
+    resend: resend === undefined ? undefined : parseResend(resend),
     contentType,
     accept: accept === undefined ? contentType : acceptOf(accept, contentType, ignoreAccept),
     traceparent,
     passedOn,
   };
+}
+
+/** Parses the header `Grain-Resend`. A typing error must not allow a second attempt. @throws ProtogateError BAD_REQUEST */
+export function parseResend(value = 'true'): boolean {
+  // `ToString` of .NET and `str` of Python write `False`.
+  const lowerCase = value.toLowerCase();
+  if (lowerCase === 'true' || lowerCase === 'false') return lowerCase === 'true';
+  throw new ProtogateError('BAD_REQUEST', `Grain-Resend: "${excerpt(value)}" is not valid; use true or false`);
 }
 
 /** Returns the value of a header that must not have two different ones. @throws ProtogateError BAD_REQUEST if `earlier` is different */

@@ -18,6 +18,8 @@ export interface CallBase {
   readonly headers: Readonly<Record<string, string>>;
   /** Time limit of the call, in ms, at most `limits.maxTimeout`. @default `limits.requestTimeout` */
   readonly timeoutMs?: number | undefined;
+  /** Whether the call is sent again although an earlier attempt may have reached the actor. `false` means at most once. @default true */
+  readonly resend?: boolean | undefined;
   readonly signal?: AbortSignal;
 }
 

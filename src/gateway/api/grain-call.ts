@@ -13,7 +13,7 @@ export function grainCall(
   headers: CallHeaders,
   body: Uint8Array,
 ): GrainCall {
-  const { membership, messageType, timeoutMs, contentType, accept, passedOn } = headers;
+  const { membership, messageType, timeoutMs, resend, contentType, accept, passedOn } = headers;
   if (method === BARE_METHOD && messageType === undefined) {
     throw new ProtogateError('BAD_REQUEST', 'method - needs the header Grain-Type with the full name of the message type');
   }
@@ -29,6 +29,7 @@ export function grainCall(
     body,
     headers: passedOn,
     timeoutMs,
+    resend,
   };
 }
 

@@ -1,4 +1,4 @@
-import { apiErrorOf } from '../../common/errors.ts';
+import { apiErrorOf, notApplied } from '../../common/errors.ts';
 import type { CallNames, Clusters, Resolved } from '../api/clusters.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import type { CallMetrics } from '../telemetry/call-metrics.ts';
@@ -24,7 +24,7 @@ export interface IncomingCall<Result> {
   admit(resolved: Resolved, observed: ObservedCall): void | Promise<void>;
   /** What the call takes from the capacity, and for whom. Called after `admit`. Required if the path has a capacity. */
   load?(): { readonly target: CallTarget; readonly bytes: number };
-  /** Calls the actor. */
+  /** Calls the actor. Its errors must have their `outcome`. Errors of the steps before it get `not-applied`. */
   send(resolved: Resolved): Promise<Result>;
   /** Gives the result to the caller. The call holds its capacity until then. */
   reply(result: Result): Outcome;
@@ -62,6 +62,7 @@ export class CallPath {
     const { metrics, limit, capacity, beforeReply } = this.#options;
     const observed = new ObservedCall(metrics, this.table, call.source);
     let holdsLimit = false;
+    let isAdmitted = false;
     let permit: Permit | undefined;
     let outcome: Outcome;
     this.table.inFlight.begin();
@@ -74,6 +75,7 @@ export class CallPath {
       const waiting = call.admit(resolved, observed);
       if (waiting !== undefined) await waiting;
       permit = capacity && acquire(capacity, call, resolved);
+      isAdmitted = true;
       let result: Result;
       try {
         result = await observed.send(call, resolved);
@@ -82,7 +84,7 @@ export class CallPath {
       }
       outcome = call.reply(result);
     } catch (thrown) {
-      outcome = call.fail(thrown);
+      outcome = call.fail(isAdmitted ? thrown : notApplied(thrown));
     }
     if (holdsLimit) limit?.release();
     if (permit !== undefined) capacity?.release(permit);

@@ -13,9 +13,9 @@ import { isLoop } from './topic-loop.ts';
 const TARGETS = ['kind', 'topic', 'actor'] as const;
 /** Keys that each target supports. */
 const KEYS: Readonly<Record<'kind' | 'actor' | 'topic' | 'subject', readonly (keyof RouteConfig)[]>> = {
-  kind: ['identity', 'method', 'type', 'body', 'membership', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
-  actor: ['type', 'body', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
-  topic: ['from', 'membership', 'type', 'body', 'contentType', 'timeout', 'rate', 'inFlight', 'errorReplies'],
+  kind: ['identity', 'method', 'type', 'body', 'membership', 'contentType', 'timeout', 'resend', 'rate', 'inFlight', 'errorReplies'],
+  actor: ['type', 'body', 'contentType', 'timeout', 'resend', 'rate', 'inFlight', 'errorReplies'],
+  topic: ['from', 'membership', 'type', 'body', 'contentType', 'timeout', 'resend', 'rate', 'inFlight', 'errorReplies'],
   subject: ['from', 'topic', 'membership', 'contentType'],
 };
 const REQUIRED: typeof KEYS = { kind: ['subject', 'identity'], actor: ['subject', 'type'], topic: ['subject'], subject: [] };

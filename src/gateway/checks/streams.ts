@@ -13,6 +13,7 @@ const UNSUPPORTED: Readonly<Partial<Record<keyof RouteConfig, string>>> = {
   inFlight: 'use maxInFlight of the stream',
   from: 'messages come from the stream',
   errorReplies: 'messages of a stream get no reply',
+  resend: 'a stream delivers each message at least once; remove this key, or use a route without a stream',
 };
 
 /** The subjects that a stream configuration consumes. */

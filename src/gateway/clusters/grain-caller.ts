@@ -1,9 +1,9 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
-import { ProtogateError } from '../../common/errors.ts';
+import { inPlaceOf, notApplied, ProtogateError } from '../../common/errors.ts';
 import { InFlight } from '../../common/in-flight.ts';
 import { within } from '../../common/waiting.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member/actor/index.ts';
-import { GrainError } from '../../member/cluster/index.ts';
+import { GrainError, withOutcomeOf } from '../../member/cluster/index.ts';
 import { type Dialect, type GrainErrorInfo, lookupError, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
 import {
@@ -142,6 +142,7 @@ export class GrainCaller implements Clusters {
 
   async #callOther(call: ActorCall | TopicCall, expectsReply: boolean): Promise<GrainReply> {
     this.#begin(call);
+    let isSent = false;
     try {
       const membership = this.#catalog.membership('topic' in call ? call.membership : call.actor.membership);
       if (!membership.cluster.joined) {
@@ -150,18 +151,24 @@ export class GrainCaller implements Clusters {
         if (!membership.cluster.joined) throw notJoined(membership);
         call = this.#withRemainingTime(call, startedMs);
       }
-      return await ('topic' in call ? this.#publish(call, membership) : this.#callActor(call, membership, expectsReply));
+      const message = this.#bareMessage(call.messageType, call);
+      isSent = true;
+      return await ('topic' in call ? this.#publish(call, message, membership) : this.#callActor(call, message, membership, expectsReply));
     } catch (error) {
-      throw failureOf(error, call, this.#limits.maxTimeout);
+      throw failureOf(isSent ? error : notApplied(error), call, this.#limits.maxTimeout);
     } finally {
       this.#inFlight.end();
     }
   }
 
-  async #callActor(call: ActorCall, { cluster: { root } }: Membership, expectsReply: boolean): Promise<GrainReply> {
-    const { actor, messageType } = call;
+  async #callActor(
+    call: ActorCall,
+    message: EncodedMessage,
+    { cluster: { root } }: Membership,
+    expectsReply: boolean,
+  ): Promise<GrainReply> {
+    const { actor } = call;
     const target = new PID(actor.address, actor.id);
-    const message = this.#bareMessage(messageType, call);
     if (!expectsReply) {
       root.send(target, hasAny(call.headers) ? new MessageEnvelope(message, undefined, call.headers) : message);
       return this.#emptyReply(call);
@@ -175,11 +182,8 @@ export class GrainCaller implements Clusters {
   }
 
   /** Replies with an empty message after the topic has accepted the message. */
-  async #publish(call: TopicCall, { cluster: { pubSub } }: Membership): Promise<GrainReply> {
-    await pubSub.publish(call.topic, this.#bareMessage(call.messageType, call), {
-      timeoutMs: this.#timeoutOf(call),
-      signal: call.signal,
-    });
+  async #publish(call: TopicCall, message: EncodedMessage, { cluster: { pubSub } }: Membership): Promise<GrainReply> {
+    await pubSub.publish(call.topic, message, { timeoutMs: this.#timeoutOf(call), signal: call.signal, resend: call.resend });
     return this.#emptyReply(call);
   }
 
@@ -212,6 +216,7 @@ export class GrainCaller implements Clusters {
   /** Does the whole call in one async function. Each additional async function would add a delay to every call. */
   async #callGrain(call: GrainCall, resolved: Resolved | undefined, expectsReply: boolean): Promise<GrainReply> {
     this.#begin(call);
+    let isSent = false;
     try {
       checkNameLengths(call);
       resolved ??= this.#catalog.resolve(call);
@@ -236,6 +241,7 @@ export class GrainCaller implements Clusters {
       call = { ...call, body: NO_BYTES };
       const isProgram = membership.kinds.isProgram(kind);
       let received: unknown;
+      isSent = true;
       try {
         received = await membership.request(call.identity, kind, message, this.#requestOptions(call), this.#leaving.signal);
       } catch (error) {
@@ -246,7 +252,7 @@ export class GrainCaller implements Clusters {
       if (!(received instanceof EncodedMessage))
         throw new ProtogateError('GRAIN_FAILED', `${kind}/${call.identity} replied with a system message`);
       const reply = grain.readReply(received.typeName, received.data);
-      if ('error' in reply) throw grainFailure(reply.error, `${kind}/${call.identity}`);
+      if ('error' in reply) throw withOutcomeOf(received, grainFailure(reply.error, `${kind}/${call.identity}`));
       if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
       const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
       this.#checkReplyType(method, messageType, call);
@@ -254,7 +260,7 @@ export class GrainCaller implements Clusters {
       if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
       return this.#convert(messageType, data, received.serializerId, call.accept);
     } catch (error) {
-      throw await this.#outages.explain(failureOf(error, call, this.#limits.maxTimeout), resolved);
+      throw await this.#outages.explain(failureOf(isSent ? error : notApplied(error), call, this.#limits.maxTimeout), resolved);
     } finally {
       this.#inFlight.end();
     }
@@ -275,7 +281,7 @@ export class GrainCaller implements Clusters {
   #checkProgram(received: unknown, membership: Membership, kind: string, call: GrainCall): void {
     const reply = received instanceof EncodedMessage && membership.dialect.grain.readReply(received.typeName, received.data);
     const error = reply && 'error' in reply && errorForApis(reply.error);
-    if (error) throw this.#checkKind(error, membership, kind, call);
+    if (error) throw this.#checkKind(withOutcomeOf(received, error), membership, kind, call);
   }
 
   /** Replaces the error of a request by KindUnresponsive if no actor of the kind replies. */
@@ -287,12 +293,12 @@ export class GrainCaller implements Clusters {
     if (error.code === 'TIMEOUT' && !membership.kinds.isProgram(kind) && membership.repliesFor(call.identity, kind))
       error.append('; its member replies, so the actor is busy or hung');
     if (!this.#unresponsiveKinds.onNoReply(membership.name, kind, call.identity)) return error;
-    return new KindUnresponsive(error.code, `${error.message}; no actor of ${kind} replies`, { cause: error });
+    return inPlaceOf(error, new KindUnresponsive(error.code, `${error.message}; no actor of ${kind} replies`, { cause: error }));
   }
 
   #requestOptions(call: CallBase & { readonly method?: string }) {
-    const { signal, headers, method } = call;
-    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method };
+    const { signal, headers, method, resend } = call;
+    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, resend };
   }
 
   #timeoutOf({ timeoutMs }: CallBase): number {
@@ -361,10 +367,10 @@ export class GrainCaller implements Clusters {
 
   /** @throws ProtogateError UNREACHABLE, TOO_LARGE */
   #begin({ body }: CallBase): void {
-    if (this.#draining) throw new ProtogateError('UNREACHABLE', 'the gateway is draining');
+    if (this.#draining) throw notApplied(new ProtogateError('UNREACHABLE', 'the gateway is draining'));
     const { maxPayload } = this.#limits;
     if (body.length > maxPayload)
-      throw new ProtogateError('TOO_LARGE', `the body has ${body.length} bytes, limits.maxPayload is ${maxPayload}`);
+      throw notApplied(new ProtogateError('TOO_LARGE', `the body has ${body.length} bytes, limits.maxPayload is ${maxPayload}`));
     this.#inFlight.begin();
   }
 }

@@ -1,4 +1,4 @@
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import { Listeners } from '../../common/listeners.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -11,9 +11,11 @@ import {
   type ClusterKind,
   type ClusterRequestOptions,
   ClusterTopology,
+  errorAfterLoss,
   kindName,
   type Member,
   type Persistence,
+  replyAfterLoss,
 } from '../../member/cluster/index.ts';
 import { type Dialect, dialects, isClusterDialect, MultipleActivations, TOPIC_KIND } from '../../member/dialects/index.ts';
 import { SaveFailed } from '../../member/state/exclusive-saves.ts';
@@ -35,7 +37,7 @@ import type { Stores } from './stores.ts';
 /** Why this process leaves a cluster when it can host other kinds. */
 const OTHER_KINDS = 'joining again with other kinds';
 
-/** The error of a call that was not sent, because this process is not a member of the cluster at the moment. */
+/** The error of a call that cannot be sent, because this process is not a member of the cluster at the moment. */
 export class NotJoined extends ProtogateError {}
 
 export function notJoined(...memberships: readonly Pick<Membership, 'name' | 'whyNotJoined'>[]): NotJoined {
@@ -206,7 +208,7 @@ export class Membership {
 
   /**
    * Like `Cluster.request`. If this process is evicted before the reply, sends the message again when it has joined again. The deadline stays
-   * the same.
+   * the same. With `resend: false`, it does so only if the message has reached no actor.
    * @param kind full name
    * @param stopWaiting ends the wait for the join, like the signal of the options
    * @throws NotJoined; the errors of `Cluster.request`
@@ -215,10 +217,28 @@ export class Membership {
     const deadlineMs = performance.now() + options.timeoutMs;
     return this.#send(identity, kind, message, options).catch(async (error: unknown) => {
       if (!(error instanceof ProtogateError) || error.code !== 'STOPPED') throw error;
+      const isLost = error.outcome === 'unknown';
+      if (isLost && options.resend === false) throw error;
       const signal = AbortSignal.any([options.signal, stopWaiting].filter((each) => each !== undefined));
-      if (!(await this.whenJoined(deadlineMs - performance.now(), signal))) throw notJoined(this);
-      return this.#send(identity, kind, message, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) });
+      const resent = this.#requireJoined(deadlineMs - performance.now(), signal).then(() =>
+        this.#send(identity, kind, message, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
+      );
+      if (!isLost) return resent;
+      const loss = `the gateway left ${this.clusterName} before the reply`;
+      return resent.then(
+        (reply) => replyAfterLoss(loss, reply, this.dialect.grain),
+        (thrown: unknown) => Promise.reject(thrown instanceof ProtogateError ? errorAfterLoss(loss, thrown) : thrown),
+      );
     });
+  }
+
+  /** @throws NotJoined; the signal's reason */
+  async #requireJoined(timeoutMs: number, signal: AbortSignal): Promise<void> {
+    try {
+      if (!(await this.whenJoined(timeoutMs, signal))) throw notJoined(this);
+    } catch (error) {
+      throw notApplied(error);
+    }
   }
 
   /** Programs get the deadline of their caller. */

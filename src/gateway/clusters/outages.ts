@@ -1,4 +1,4 @@
-import { ProtogateError } from '../../common/errors.ts';
+import { inPlaceOf, ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import { GrainError } from '../../member/cluster/index.ts';
 import type { CallNames, Resolved } from '../api/clusters.ts';
@@ -53,7 +53,7 @@ export class Outages {
     if (store !== undefined && code === 'UNREACHABLE') await within(store.suspect(), PROBE_WAIT_MS);
     const problem = store?.problem;
     if (problem === undefined || error.code === 'UNREACHABLE' || (code !== 'UNREACHABLE' && code !== 'TIMEOUT')) return error;
-    return new ProtogateError('UNREACHABLE', `${error.message}; ${problem}`, { cause: error });
+    return inPlaceOf(error, new ProtogateError('UNREACHABLE', `${error.message}; ${problem}`, { cause: error }));
   }
 }
 

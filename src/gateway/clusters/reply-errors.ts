@@ -1,5 +1,5 @@
 import { entriesOf } from '../../common/entries-of.ts';
-import { isApiErrorCode, isRetryable, ProtogateError } from '../../common/errors.ts';
+import { isApiErrorCode, isRetryable, notApplied, ProtogateError } from '../../common/errors.ts';
 import { GrainError } from '../../member/cluster/index.ts';
 import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
@@ -16,10 +16,18 @@ const FROM_PROGRAM = 'reply from ';
 const KEYS = ['message', 'reason', 'retryable', 'metadata'] as const;
 
 /** The JSON body of an error, as gateways write it (docs/ERRORS.md). Programs can write any other values. */
-type ErrorBody = Readonly<Partial<Record<(typeof KEYS)[number], unknown>>>;
+type ErrorBody = Readonly<Partial<Record<(typeof KEYS)[number] | 'refused', unknown>>>;
+
+/**
+ * A gateway names the request of another gateway with this text if it has not applied the call. `outcome` alone would prove nothing: a program
+ * can do its work, and then reply with the error of another call.
+ */
+export function requestName(subject: string, replySubject: string): string {
+  return `${subject} ${replySubject}`;
+}
 
 /** Returns the error in the reply of a program. Undefined if the reply is not an error. */
-export function errorInReply({ headers, data }: Message, subject: string): GrainError | undefined {
+export function errorInReply({ headers, data, subject: replySubject }: Message, subject: string): GrainError | undefined {
   if (headers === undefined) return undefined;
   const values = new Map(Array.from(headers, ([name, [value = '']]) => [name.toLowerCase(), value]));
   const code = values.get('grain-error') || values.get('nats-service-error-code');
@@ -32,7 +40,8 @@ export function errorInReply({ headers, data }: Message, subject: string): Grain
   // Such a code could also come from this gateway, so the message names its source.
   const source = isApiErrorCode(reason) ? `${FROM_PROGRAM}${subject}: ` : '';
   const retryable = typeof body.retryable === 'boolean' ? body.retryable : isRetryable(reason);
-  return new GrainError(reason, source + message, { metadata: Object.assign(metadataOf(body), { retryable: String(retryable) }) });
+  const error = new GrainError(reason, source + message, { metadata: Object.assign(metadataOf(body), { retryable: String(retryable) }) });
+  return body.refused === requestName(subject, replySubject) ? notApplied(error) : error;
 }
 
 /** The error that the actor of a program replies with. */

@@ -255,6 +255,9 @@ const route = z.strictObject({
     .exactOptional(),
   body: z.unknown().describe('Message to build from the payload (template); default: the payload').exactOptional(),
   timeout: duration(1).describe('Deadline of a call; default: header Grain-Timeout, else limits.requestTimeout').exactOptional(),
+  resend: flag()
+    .describe('false = at most once: a call that may have arrived is not sent again; default: header Grain-Resend, else true')
+    .exactOptional(),
   rate: count().describe('Maximum messages per second; further messages fail with SHED').exactOptional(),
   inFlight: count().describe('Maximum calls in flight; further calls fail with SHED; default: limits.inFlight').exactOptional(),
   errorReplies: flag().describe('false = a caller gets no reply if its call fails, and sees a timeout; default: true').exactOptional(),
@@ -311,6 +314,9 @@ const federation = z.strictObject({
     .refine((value) => value < 5000, { error: 'must be below 5s, because C# members send a request again after 5s' })
     .describe('Deadline of a call; must be below 5s')
     .prefault(`${FEDERATION_TIMEOUT_MS}ms`),
+  resend: flag()
+    .describe('false = at most once: a call that may have arrived is not sent again; default: header Grain-Resend, else true')
+    .exactOptional(),
 });
 
 /** Ten years. The NATS server deletes the states, so the limit of timers does not apply. */

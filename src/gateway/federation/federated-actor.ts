@@ -1,10 +1,11 @@
 import { headerBytes, heldBytes } from '../../common/byte-budget.ts';
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { isNotApplied, notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, type RootContext, Stopping, Touch } from '../../member/actor/index.ts';
-import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
+import { asRefusal, type ClusterInit, RESEND_HEADER, RefusalReply, type VirtualActor } from '../../member/cluster/index.ts';
 import { toApiError } from '../api/api-error.ts';
+import { parseResend } from '../api/call-headers.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import { type CallPath, OK } from '../calls/call-path.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
@@ -26,6 +27,8 @@ export interface OfferedKind {
   readonly translation: Translation;
   /** Time limit of a call, in ms. */
   readonly timeoutMs: number;
+  /** See `CallBase.resend`. */
+  readonly resend: boolean;
   readonly path: CallPath;
   readonly logger: Logger;
 }
@@ -37,6 +40,7 @@ export interface OfferedKind {
 export class FederatedActor implements VirtualActor {
   readonly #kind: OfferedKind;
   readonly #identity: string;
+  readonly #self: PID;
   readonly #root: RootContext;
   /** Set while the actor in the home cluster is being located. */
   #locating: Promise<PID> | undefined;
@@ -47,9 +51,10 @@ export class FederatedActor implements VirtualActor {
   /** Time of the first idle check since the last message. */
   #idleSinceMs: number | undefined;
 
-  constructor(kind: OfferedKind, { identity, cluster }: ClusterInit) {
+  constructor(kind: OfferedKind, { identity, self, cluster }: ClusterInit) {
     this.#kind = kind;
     this.#identity = identity;
+    this.#self = self;
     this.#root = cluster.system.root;
   }
 
@@ -77,13 +82,13 @@ export class FederatedActor implements VirtualActor {
     if (message instanceof EncodedMessage) this.#forward(this.#translate(message), sender, headers);
     else if (message instanceof Stopping) this.#watch?.ended.abort();
     else if (sender !== undefined && !(message instanceof Touch))
-      this.#sendError(sender, new ProtogateError('BAD_REQUEST', 'framework messages are not forwarded'));
+      this.#sendError(sender, notApplied(new ProtogateError('BAD_REQUEST', 'framework messages are not forwarded')));
   }
 
   /** Returns false if the caller gets no reply. */
   #sendError(sender: PID | undefined, error: ProtogateError): boolean {
     const reply = sender && this.#kind.translation.error(error);
-    if (sender !== undefined && reply !== undefined) this.#root.send(sender, reply);
+    if (sender !== undefined && reply !== undefined) this.#root.send(sender, isNotApplied(error) ? asRefusal(reply, this.#self) : reply);
     return reply !== undefined;
   }
 
@@ -124,7 +129,7 @@ export class FederatedActor implements VirtualActor {
     const { home, translation } = this.#kind;
     if (!(received instanceof EncodedMessage)) throw new ProtogateError('GRAIN_FAILED', `${home.name} replied with a framework message`);
     const reply = translation.reply(received, method);
-    this.#root.send(sender, reply);
+    this.#root.send(sender, received instanceof RefusalReply ? asRefusal(reply, this.#self) : reply);
     return translation.isError(reply) ? { code: 'GRAIN_FAILED' } : OK;
   }
 
@@ -147,26 +152,41 @@ export class FederatedActor implements VirtualActor {
    * replies keep their order too.
    */
   async #call({ request, method }: TranslatedRequest, expectsReply: boolean, headers: Headers | undefined): Promise<unknown> {
-    const { home, entry, timeoutMs: maxMs } = this.#kind;
-    const timeoutMs = Math.min(timeoutIn(headers) ?? maxMs, maxMs);
-    const forwarded = withPassedEntry(headers, entry);
-    let leftMs = timeoutMs;
-    // All messages wait for the same promise, until the last of them continues. Otherwise a message could overtake an earlier one.
-    if (this.#locating !== undefined || home.known(this.#identity) === undefined) {
-      const startedMs = performance.now();
-      this.#locating ??= home.locate(this.#identity, timeoutMs);
-      this.#waiting++;
-      try {
-        await this.#locating;
-      } finally {
-        if (--this.#waiting === 0) this.#locating = undefined;
+    let isSent = false;
+    try {
+      const { home, entry, timeoutMs: maxMs } = this.#kind;
+      const timeoutMs = Math.min(timeoutIn(headers) ?? maxMs, maxMs);
+      const forwarded = withPassedEntry(headers, entry);
+      let leftMs = timeoutMs;
+      // All messages wait for the same promise, until the last of them continues. Otherwise a message could overtake an earlier one.
+      if (this.#locating !== undefined || home.known(this.#identity) === undefined) {
+        const startedMs = performance.now();
+        this.#locating ??= home.locate(this.#identity, timeoutMs);
+        this.#waiting++;
+        try {
+          await this.#locating;
+        } finally {
+          if (--this.#waiting === 0) this.#locating = undefined;
+        }
+        leftMs -= performance.now() - startedMs;
+        if (leftMs <= 0)
+          throw new ProtogateError(
+            'UNREACHABLE',
+            `the members needed more than ${timeoutMs} ms to activate ${home.name}/${this.#identity}`,
+          );
       }
-      leftMs -= performance.now() - startedMs;
-      if (leftMs <= 0)
-        throw new ProtogateError('UNREACHABLE', `the members needed more than ${timeoutMs} ms to activate ${home.name}/${this.#identity}`);
+      if (!expectsReply) return home.tell(this.#identity, request, forwarded);
+      const kind = home.requireFullName();
+      const resend = this.#kind.resend && parseResend(headers?.[RESEND_HEADER]);
+      isSent = true;
+      return await home.membership.request(this.#identity, kind, request, {
+        timeoutMs: leftMs,
+        headers: forwarded,
+        method: method?.name,
+        resend,
+      });
+    } catch (error) {
+      throw isSent ? error : notApplied(error);
     }
-    if (expectsReply) return await home.request(this.#identity, request, { timeoutMs: leftMs, headers: forwarded, method: method?.name });
-    home.tell(this.#identity, request, forwarded);
-    return undefined;
   }
 }

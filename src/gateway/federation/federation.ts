@@ -113,7 +113,15 @@ export class Federation implements KindSource {
         capacity: new CallCapacity({ maxCalls: config.limits.inFlight, maxBytes: config.limits.inFlightBytes }),
       });
       const description = `${entry.kind} from ${homeCluster} to ${to.clusterName}`;
-      const offered: OfferedKind = { home, translation, path, logger, entry: description, timeoutMs: entry.timeout };
+      const offered: OfferedKind = {
+        home,
+        translation,
+        path,
+        logger,
+        entry: description,
+        timeoutMs: entry.timeout,
+        resend: entry.resend ?? true,
+      };
       const name = offeredName(entry, home, to.dialect);
       const kind: ClusterKind = {
         names: name,

@@ -68,19 +68,10 @@ export class HomeKind {
     return fullName === undefined ? undefined : this.membership.cluster.known(identity, fullName);
   }
 
-  /** Calls the virtual actor. @throws NO_SUCH_KIND and the errors of `Membership.request` */
-  request(
-    identity: string,
-    message: EncodedMessage,
-    options: { timeoutMs: number; headers: Headers; method: string | undefined },
-  ): Promise<unknown> {
-    return this.membership.request(identity, this.#requireFullName(), message, options);
-  }
-
   /** Sends a message without waiting for a reply. The actor must be active: see `locate`. @throws NO_SUCH_KIND, UNREACHABLE */
   tell(identity: string, message: EncodedMessage, headers: Headers): void {
     const pid = this.known(identity);
-    if (pid === undefined) throw new ProtogateError('UNREACHABLE', `${this.#requireFullName()}/${identity} is not active`);
+    if (pid === undefined) throw new ProtogateError('UNREACHABLE', `${this.requireFullName()}/${identity} is not active`);
     this.membership.cluster.root.send(pid, new MessageEnvelope(message, undefined, headers));
   }
 
@@ -94,7 +85,7 @@ export class HomeKind {
     await this.membership.whenJoined(timeoutMs);
     let why: string | undefined;
     for (;;) {
-      const kind = this.#requireFullName();
+      const kind = this.requireFullName();
       const found = (await within(this.membership.cluster.get(identity, kind), deadline - performance.now())) ?? NOT_FOUND;
       if (found.pid !== undefined) return found.pid;
       why = found.why ?? why;
@@ -123,7 +114,8 @@ export class HomeKind {
     });
   }
 
-  #requireFullName(): string {
+  /** @throws NO_SUCH_KIND, UNREACHABLE */
+  requireFullName(): string {
     const { fullName, membership, name } = this;
     if (fullName !== undefined) return fullName;
     if (!membership.cluster.joined) throw notJoined(membership);

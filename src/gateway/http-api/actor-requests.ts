@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
 import type { ActivationInfo, ContentType, GrainCall, GrainReply } from '../api/cluster-client.ts';
 import { calledIdentity, grainCall } from '../api/grain-call.ts';
@@ -68,7 +68,9 @@ export class ActorRequests {
       send: (resolved) => {
         const peek = queryOf(request.url ?? '').has('peek');
         const options = { ...(membership !== undefined && { membership }), activate: isPost && !peek, peek, signal };
-        return this.#limits.work(exchange, () => clusters.where(kind, identity, options, resolved));
+        const found = this.#limits.work(exchange, () => clusters.where(kind, identity, options, resolved));
+        // A lookup sends no message to the actor.
+        return found.catch((error: unknown) => Promise.reject(notApplied(error)));
       },
       reply: (info) => {
         sendJson(response, 200, info);

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ProtogateError } from '../../common/errors.ts';
+import { OUTCOME_HEADER } from '../api/call-headers.ts';
 
 /** How long a browser may cache the response to a preflight request, in s. */
 const MAX_AGE_S = 3600;
@@ -14,7 +15,7 @@ export function allowOrigin(origins: readonly string[], { method, headers }: Inc
   const { origin } = headers;
   if (origin === undefined || !(all || origins.includes(origin))) return;
   response.setHeader('access-control-allow-origin', all ? '*' : origin);
-  response.setHeader('access-control-expose-headers', 'traceparent');
+  response.setHeader('access-control-expose-headers', `traceparent, ${OUTCOME_HEADER}`);
   if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) return;
   response.setHeader('access-control-allow-methods', 'GET, POST, DELETE');
   response.setHeader('access-control-allow-headers', headers['access-control-request-headers'] ?? '');

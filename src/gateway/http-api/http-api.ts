@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
-import { apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import { apiErrorOf, notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { KindDescription } from '../api/cluster-client.ts';
@@ -147,16 +147,18 @@ export class HttpApi {
     if (exchange === undefined) return;
     if (this.#draining) response.shouldKeepAlive = false;
     if (this.#options.origins !== undefined) allowOrigin(this.#options.origins, request, response);
+    let handle: (() => Promise<void> | void) | undefined;
     try {
-      await this.#handle(exchange);
+      handle = this.#handlerOf(exchange);
+      await handle();
     } catch (error) {
-      if (!exchange.signal.aborted) this.#fail(response, error);
+      if (!exchange.signal.aborted) this.#fail(response, handle === undefined ? notApplied(error) : error);
     }
     this.#connections.finish(exchange);
   }
 
   /** @throws HttpError 404, 405, 415; BAD_REQUEST, DENIED. */
-  #handle(exchange: Exchange): Promise<void> | void {
+  #handlerOf(exchange: Exchange): () => Promise<void> | void {
     const { request, response } = exchange;
     const { url = '', headers } = request;
     const segments = decodePath(url);
@@ -166,12 +168,12 @@ export class HttpApi {
     if (found === undefined) throw new HttpError(404, `no such path: ${url}`);
     const { allow, handler } = found;
     const method = request.method ?? '';
-    if (method === 'OPTIONS') return void response.writeHead(204, { allow }).end();
+    if (method === 'OPTIONS') return () => void response.writeHead(204, { allow }).end();
     if (!allow.split(', ').includes(method)) throw new HttpError(405, `${method} is not allowed here, only ${allow}`, { allow });
     if (method === 'POST') checkContentType(headers);
     if (segments[0] === 'v1' && (method === 'GET' || method === 'HEAD')) refuseOtherPages(this.#options.origins, request);
     if (this.#draining && segments[0] === 'v1') throw new ProtogateError('UNREACHABLE', 'the gateway is draining');
-    return handler(exchange, ...segments.slice(2));
+    return () => handler(exchange, ...segments.slice(2));
   }
 
   /** @throws ProtogateError DENIED */

@@ -3,7 +3,7 @@ import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { currentOf, type PemFiles, type Renewable, renewCertificates } from '../../common/certificate.ts';
-import { ProtogateError } from '../../common/errors.ts';
+import { notApplied, ProtogateError } from '../../common/errors.ts';
 import { formatSize } from '../../common/units.ts';
 import { errorResponse } from './http-error.ts';
 
@@ -71,8 +71,10 @@ function refuse(refusal: ReturnType<typeof refusalOf>, socket: ClientSocket, awa
     return;
   }
   const [status, problem] = refusal;
-  const body = `${JSON.stringify(errorResponse(problem).body)}\n`;
+  const response = errorResponse(notApplied(problem));
+  const body = `${JSON.stringify(response.body)}\n`;
   const headers = ['content-type: application/json', `content-length: ${Buffer.byteLength(body)}`, 'connection: close'];
+  for (const [name, value] of Object.entries(response.headers)) headers.push(`${name}: ${value}`);
   socket.end(`HTTP/1.1 ${status}\r\n${headers.join('\r\n')}\r\n\r\n${body}`);
   // Closing a connection with unread bytes resets it, and the client may lose the response (RFC 9112 §9.6).
   socket.resume();

@@ -1,10 +1,11 @@
 import { API_ERRORS, type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import type { LimitedLogger } from '../../common/limited.ts';
-import type { CallHeaders } from '../api/call-headers.ts';
+import { type CallHeaders, OUTCOME_HEADER } from '../api/call-headers.ts';
 import type { AnyCall, GrainReply } from '../api/cluster-client.ts';
 import type { Resolved } from '../api/clusters.ts';
 import { grainMetadata, grainReason } from '../api/grain-reason.ts';
 import { type IncomingCall, OK } from '../calls/call-path.ts';
+import { requestName } from '../clusters/reply-errors.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { PublishResult } from '../nats/client/connection.ts';
 import { createHeaders, type Headers, type Message, sizeOf } from '../nats/client/message.ts';
@@ -101,7 +102,8 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
     const { log, errorReplies = true } = this.#context;
     const error = apiErrorOf(thrown);
     const { code, message: problem } = error;
-    const isLost = this.#replySubject === undefined;
+    const replySubject = this.#replySubject;
+    const isLost = replySubject === undefined;
     const fields = { subject: this.source, code };
     // Nobody else knows about a lost message. So its line has a topic that errors of requests do not use.
     const line = isLost ? log('lost', `${this.#kind} ${code}`) : log('failed', code);
@@ -109,7 +111,7 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
     else line?.warn(fields, isLost ? `a message over NATS was lost: ${problem}` : `a call over NATS failed: ${problem}`);
     if (!isLost && errorReplies) {
       const { isFromGateway, traceparent } = this.#headers;
-      const { headers, body } = errorReply(error, isFromGateway);
+      const { headers, body } = errorReply(error, isFromGateway ? requestName(this.source, replySubject) : undefined);
       if (traceparent !== undefined) headers.append('traceparent', traceparent);
       this.#publish(body, headers);
     }
@@ -135,9 +137,11 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
   }
 }
 
-/** @param isForGateway another gateway logs the text, so the text must not quote the body */
-export function errorReply(problem: ApiError, isForGateway = false): { readonly headers: Headers; readonly body: Uint8Array } {
-  const { code, retryable } = problem;
+/** @param ofGateway the `requestName` if the caller is another gateway. It logs the text, so the text must not quote the body */
+export function errorReply(problem: ApiError, ofGateway?: string): { readonly headers: Headers; readonly body: Uint8Array } {
+  const { code, retryable, outcome } = problem;
+  const isForGateway = ofGateway !== undefined;
+  const refused = outcome === 'not-applied' ? ofGateway : undefined;
   const text = printable(isForGateway ? problem.message : problem.textForCaller);
   const metadata = isForGateway ? grainMetadata(problem) : undefined;
   const reason = grainReason(problem);
@@ -146,11 +150,14 @@ export function errorReply(problem: ApiError, isForGateway = false): { readonly 
   headers.append('Nats-Service-Error', text);
   headers.append('Nats-Service-Error-Code', String(number));
   headers.append('Grain-Error', code);
+  headers.append(OUTCOME_HEADER, outcome);
   headers.append('Content-Type', 'application/json');
   // JetStream publishers look only for this object. Without it, they would believe that a stream has stored their message.
   const error = { code: number, err_code: 0, description: text };
   return {
     headers,
-    body: UTF8.encode(JSON.stringify({ code, message: text, retryable, reason: reason && printable(reason), metadata, error })),
+    body: UTF8.encode(
+      JSON.stringify({ code, message: text, retryable, outcome, reason: reason && printable(reason), metadata, refused, error }),
+    ),
   };
 }

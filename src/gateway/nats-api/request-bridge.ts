@@ -1,4 +1,4 @@
-import { apiErrorOf, ProtogateError } from '../../common/errors.ts';
+import { apiErrorOf, notApplied, ProtogateError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
@@ -60,7 +60,9 @@ export interface RequestBridgeOptions {
 
 /** Cost of each byte of the headers of a waiting message. To read 8 MiB of headers takes about a second. */
 const HEADER_COST = 8;
-const OVERLOADED = apiErrorOf(new ProtogateError('SHED', 'the gateway receives more messages than it can read; try again later'));
+const OVERLOADED = apiErrorOf(
+  notApplied(new ProtogateError('SHED', 'the gateway receives more messages than it can read; try again later')),
+);
 const OVERLOADED_REPLY = errorReply(OVERLOADED);
 encodeOnce(OVERLOADED_REPLY.headers);
 

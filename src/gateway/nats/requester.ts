@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { ProtogateError } from '../../common/errors.ts';
+import { notApplied, ProtogateError } from '../../common/errors.ts';
 import { SlotTable } from '../../member/actor/slot-table.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { type Headers, isNoResponders, type Message } from './client/message.ts';
@@ -45,16 +45,18 @@ export class Requester {
    */
   request(subject: string, data: Uint8Array, headers: Headers, timeoutMs: number): Promise<Message> {
     return new Promise((resolve, reject) => {
-      if (this.#isClosed) throw new ProtogateError('STOPPED', 'the gateway is stopping');
+      if (this.#isClosed) throw notApplied(new ProtogateError('STOPPED', 'the gateway is stopping'));
       const timer = setTimeout(() => void this.#onTimeout(id), timeoutMs);
       const token = randomUUID();
       const id = this.#pending.add({ subject, token, timer, timeoutMs, resolve, reject });
       const result = this.#connection.publish(subject, data, headers, `${this.#inbox}${id}.${token}`);
       if (result === 'sent') return;
       this.#take(id);
-      throw result === 'too-large'
-        ? new ProtogateError('TOO_LARGE', `the request to ${subject} exceeds max_payload of the NATS server`)
-        : new ProtogateError('UNREACHABLE', `the request to ${subject} was not sent: NATS is not connected, or reads too slowly`);
+      throw notApplied(
+        result === 'too-large'
+          ? new ProtogateError('TOO_LARGE', `the request to ${subject} exceeds max_payload of the NATS server`)
+          : new ProtogateError('UNREACHABLE', `the request to ${subject} was not sent: NATS is not connected, or reads too slowly`),
+      );
     });
   }
 
@@ -70,7 +72,7 @@ export class Requester {
     const request = this.#pending.get(Number(id));
     if (request === undefined || request.token !== token) return;
     this.#take(Number(id));
-    if (isNoResponders(reply)) request.reject(new ProtogateError('UNREACHABLE', `${request.subject} has no subscriber`));
+    if (isNoResponders(reply)) request.reject(notApplied(new ProtogateError('UNREACHABLE', `${request.subject} has no subscriber`)));
     else request.resolve(reply);
   }
 
@@ -84,6 +86,7 @@ export class Requester {
     else this.#take(id)?.reject(noReply(request.subject, request.timeoutMs));
   }
 
+  /** The server does not say which request it has refused. Others can have arrived before the permission changed, so the outcome is unknown. */
   #onRefused(subject: string): void {
     const text = `the NATS server does not permit the gateway to publish to ${subject}: add the permission to its NATS user`;
     for (const [id, request] of this.#pending.entries())

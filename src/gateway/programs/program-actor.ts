@@ -75,6 +75,7 @@ export class ProgramActor implements VirtualActor {
         caller.observed = observed;
         if (!(message instanceof EncodedMessage)) throw onlyCalls(kind);
         call = program.read(message, identity, observed.traced(headers));
+        caller.call = call;
       },
       load: () => ({ target: call, bytes: call.bytes }),
       send: () => this.#enqueue(call, caller),
@@ -106,9 +107,9 @@ export class ProgramActor implements VirtualActor {
   async #run(first: PendingCall): Promise<void> {
     this.#inFlight.begin();
     for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
-      let outcome: Outcome | undefined;
+      let outcome: Outcome;
       try {
-        while (outcome === undefined) outcome = await this.#attempt(pending);
+        outcome = await this.#attempt(pending);
       } catch (error) {
         outcome = pending.caller.fail(error);
       }
@@ -117,8 +118,9 @@ export class ProgramActor implements VirtualActor {
     this.#inFlight.end();
   }
 
-  /** Returns undefined if the call must be repeated. */
-  async #attempt({ call, caller }: PendingCall): Promise<Outcome | undefined> {
+  /** Repeats the call once after a conflict, if its caller allows that. */
+  async #attempt(pending: PendingCall): Promise<Outcome> {
+    const { call, caller } = pending;
     const { program } = this.#kind;
     // If this process was frozen, another gateway may have completed this call, and later ones too.
     const isEvicted = await this.#init.cluster.isEvicted();
@@ -129,8 +131,9 @@ export class ProgramActor implements VirtualActor {
     } catch (error) {
       if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
       this.#reportConflict();
-      if (call.attempts > 1) throw error;
-      return undefined;
+      if (call.attempts > 1 || !call.resend) throw error;
+      // If the second request does not reach the program, its error would hide that the first one did.
+      return this.#attempt(pending).catch((next: unknown) => Promise.reject(call.copies > 1 ? next : error));
     }
   }
 

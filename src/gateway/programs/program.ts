@@ -1,8 +1,9 @@
 import { ByteBudget, headerBytes, heldBytes } from '../../common/byte-budget.ts';
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { isNotApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage, type Headers } from '../../member/actor/index.ts';
-import { GrainError, readMethodCall } from '../../member/cluster/index.ts';
+import { GrainError, RESEND_HEADER, readMethodCall } from '../../member/cluster/index.ts';
 import type { Dialect } from '../../member/dialects/index.ts';
+import { parseResend } from '../api/call-headers.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
@@ -56,6 +57,10 @@ export interface ProgramCall {
   deadlineMs: number;
   /** Number of requests that were sent for this call. */
   attempts: number;
+  /** Number of these requests that the program may have received. */
+  copies: number;
+  /** See `CallBase.resend`. */
+  readonly resend: boolean;
 }
 
 /** Converts the calls of one entry of `programs` to NATS requests, and the replies back. All activations of the kind share it. */
@@ -89,10 +94,26 @@ export class Program {
     const size = data.length + headerBytes(ofCaller);
     this.#checkSize('the request', size);
     const subject = this.#subject.of(identity, method.name);
-    const headers = callHeaders({ kind, identity, method: method.name, membership, contentType }, withPassedEntry(ofCaller, this.#entry));
+    const resend = parseResend(ofCaller?.[RESEND_HEADER]);
+    const headers = callHeaders(
+      { kind, identity, method: method.name, membership, contentType, resend },
+      withPassedEntry(ofCaller, this.#entry),
+    );
     const bytes = size + heldBytes(identity, subject);
     const deadlineMs = performance.now() + timeoutMs;
-    return { identity, method, subject, headers, argument: Buffer.from(data), bytes, timeoutMs, deadlineMs, attempts: 0 };
+    return {
+      identity,
+      method,
+      subject,
+      headers,
+      argument: Buffer.from(data),
+      bytes,
+      timeoutMs,
+      deadlineMs,
+      attempts: 0,
+      copies: 0,
+      resend,
+    };
   }
 
   /** Returns the output of the method. @throws GrainError (the error of the program); SHED; the errors of `Requester.request` */
@@ -139,7 +160,11 @@ export class Program {
     const headers = requestHeaders(call.headers, leftMs, ++call.attempts);
     // The program can still be working after a short deadline. It must not get the next request of this identity then.
     const replied = requester().request(call.subject, body, headers, Math.max(leftMs, this.timeoutMs));
-    const release = () => this.#requests.release(permit);
+    call.copies++;
+    const release = (result: unknown) => {
+      if (isNotApplied(result)) call.copies--;
+      this.#requests.release(permit);
+    };
     replied.then(release, release);
     return replied;
   }
@@ -151,10 +176,12 @@ export class Program {
     return Math.min(ofCaller - Math.min(ERROR_LEAD_MS, ofCaller / 10), config.timeout ?? limits.maxTimeout);
   }
 
-  #dataOf({ subject }: ProgramCall, reply: Message): Uint8Array {
+  #dataOf(call: ProgramCall, reply: Message): Uint8Array {
+    const { subject } = call;
     const problem = headerProblem(reply.headers);
     if (problem !== undefined) throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${problem}`);
     const error = errorInReply(reply, subject);
+    if (isNotApplied(error)) call.copies--;
     if (error !== undefined) throw error;
     this.#checkSize(`the reply from ${subject}`, reply.data.length);
     return reply.data;

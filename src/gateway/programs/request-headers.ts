@@ -1,6 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import type { Headers as ActorHeaders } from '../../member/actor/index.ts';
+import { RESEND_HEADER } from '../../member/cluster/index.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { isCallerHeader, KIND_HEADER } from '../nats/call-headers.ts';
@@ -25,13 +26,14 @@ export interface RequestInfo {
   readonly method: string;
   readonly membership: string;
   readonly contentType: ContentType;
+  readonly resend: boolean;
 }
 
 /**
  * Returns the headers that are the same in all attempts of a call.
  * @throws ProtogateError BAD_REQUEST if NATS cannot carry a header of the caller
  */
-export function callHeaders({ kind, identity, method, membership, contentType }: RequestInfo, ofCaller: ActorHeaders): HeaderList {
+export function callHeaders({ kind, identity, method, membership, contentType, resend }: RequestInfo, ofCaller: ActorHeaders): HeaderList {
   const passedOn = Object.entries(ofCaller).filter(([name]) => isCallerHeader(name));
   if (passedOn.length > MAX_CALLER_HEADERS)
     throw new ProtogateError('BAD_REQUEST', `${passedOn.length} headers are too many for NATS; the maximum is ${MAX_CALLER_HEADERS}`);
@@ -46,6 +48,7 @@ export function callHeaders({ kind, identity, method, membership, contentType }:
     ['Grain-Method', method],
     ['Grain-Membership', membership],
     ['Content-Type', contentType],
+    ...(resend ? [] : [[RESEND_HEADER, 'false'] as const]),
     ...passedOn,
   ];
 }

@@ -49,10 +49,10 @@ export function compileRoute(config: RouteConfig, subject = config.subject, igno
 
 /** All calls of a route have the same fields in the same order, so that V8 can optimize code that reads them. */
 function compileCall(config: RouteConfig): CallOf {
-  const { actor, topic, membership, type, timeout } = config;
+  const { actor, topic, membership, type, timeout, resend: mayResend = true } = config;
   if (actor !== undefined) {
     const messageType = type ?? '';
-    return (_, headers, body) => ({ actor, messageType, ...common(headers, body, timeout) });
+    return (_, headers, body) => ({ actor, messageType, ...common(headers, body, config) });
   }
   if (topic !== undefined) {
     const topicText = Template.parse(topic);
@@ -60,7 +60,7 @@ function compileCall(config: RouteConfig): CallOf {
       membership,
       topic: topicText.fill(message),
       messageType: type ?? typeOf(headers),
-      ...common(headers, body, timeout),
+      ...common(headers, body, config),
     });
   }
   const [kind, identity, method] = [config.kind ?? '', config.identity ?? '', config.method ?? BARE_METHOD].map(Template.parse) as [
@@ -68,7 +68,7 @@ function compileCall(config: RouteConfig): CallOf {
     Template,
     Template,
   ];
-  return (message, { contentType, accept, passedOn, timeoutMs }, body) => ({
+  return (message, { contentType, accept, passedOn, timeoutMs, resend }, body) => ({
     membership,
     kind: kind.fill(message),
     identity: identity.fill(message),
@@ -79,11 +79,19 @@ function compileCall(config: RouteConfig): CallOf {
     body,
     headers: passedOn,
     timeoutMs: timeout ?? timeoutMs,
+    resend: mayResend && resend,
   });
 }
 
-function common({ contentType, accept, passedOn, timeoutMs }: CallHeaders, body: Uint8Array, timeout: number | undefined): CallBase {
-  return { contentType, accept, body, headers: passedOn, timeoutMs: timeout ?? timeoutMs };
+function common({ contentType, accept, passedOn, timeoutMs, resend }: CallHeaders, body: Uint8Array, route: RouteConfig): CallBase {
+  return {
+    contentType,
+    accept,
+    body,
+    headers: passedOn,
+    timeoutMs: route.timeout ?? timeoutMs,
+    resend: route.resend === false ? false : resend,
+  };
 }
 
 function typeOf({ messageType }: CallHeaders): string {

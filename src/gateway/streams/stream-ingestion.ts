@@ -286,7 +286,8 @@ export class StreamIngestion {
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
-    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
+    // A stream delivers at least once, whatever `Grain-Resend` says.
+    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn, resend: undefined }) };
     try {
       admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
     } catch (thrown) {

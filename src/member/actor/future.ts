@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { ProtogateError, toError } from '../../common/errors.ts';
+import { notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { onceAborted } from '../../common/waiting.ts';
 import type { Clock, Timer } from './clock.ts';
@@ -193,8 +193,7 @@ export class SharedFutureProcess implements Process {
     }
     this.#metrics?.futureCompleted();
     const message = messageOf(messageOrEnvelope);
-    if (message instanceof DeadLetterResponse)
-      this.#complete(pending, message.reason ?? deadLetterError(message.target ?? pending.target), undefined);
+    if (message instanceof DeadLetterResponse) this.#complete(pending, deadLetterError(message, pending.target), undefined);
     else this.#complete(pending, undefined, messageOrEnvelope);
   }
 
@@ -268,8 +267,11 @@ export class SharedFutureProcess implements Process {
   };
 }
 
-function deadLetterError(target: PID | undefined): ProtogateError {
-  return new ProtogateError('DEAD_LETTER', `${target ?? 'the target'} does not exist; it was never started or has stopped`);
+/** An actor can process a request and forward it to a missing one. So only a dead letter that names the target is a proof (remote.md §5.5). */
+function deadLetterError({ target, reason }: DeadLetterResponse, asked: PID | undefined): ProtogateError {
+  const error =
+    reason ?? new ProtogateError('DEAD_LETTER', `${target ?? asked ?? 'the target'} does not exist; it was never started or has stopped`);
+  return target !== undefined && target.id === asked?.id ? notApplied(error) : error;
 }
 
 function stoppedError(target: PID | undefined): ProtogateError {

@@ -1,6 +1,6 @@
 import type { Message } from '@bufbuild/protobuf';
 import { consoleLogger } from '../../common/console-logger.ts';
-import { ProtogateError } from '../../common/errors.ts';
+import { notApplied, ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { keepRunning } from '../../common/waiting.ts';
 import { ActorSystem } from '../actor/actor-system.ts';
@@ -122,6 +122,7 @@ export class Cluster {
         return this.#role.finder.find(identity, kind, lost);
       },
       findHere: (identity, kind) => this.#role.finder.findHere?.(identity, kind),
+      grain: this.dialect.grain,
       hasEnded: (isRetry) => this.#stage === 'left' || (isRetry && this.#eviction !== undefined),
       onMissing: (activation) => this.#broadcast?.activationMissing(activation),
     });
@@ -365,11 +366,13 @@ export class Cluster {
   ): Promise<unknown> {
     // Requests are allowed while this member leaves: its activations may need other actors to finish their work.
     if (this.#stage === 'new' || this.#stage === 'left')
-      return Promise.reject(new ProtogateError('UNREACHABLE', `this member has ${this.#stage === 'new' ? 'not joined' : 'left'}`));
+      return Promise.reject(
+        notApplied(new ProtogateError('UNREACHABLE', `this member has ${this.#stage === 'new' ? 'not joined' : 'left'}`)),
+      );
     const checked = this.#suspension.over();
     if (checked !== undefined)
       return checked.then(() => {
-        if (this.#eviction !== undefined) throw this.#eviction;
+        if (this.#eviction !== undefined) throw notApplied(this.#eviction);
         return this.#requests.request(identity, kind, message, options, call);
       });
     return this.#requests.request(identity, kind, message, options, call);

@@ -12,7 +12,7 @@ export function conflict(key: StateKey, expected: string, cause?: unknown): Prot
   const text = `the stored state of ${nameOf(key)} ${problem}: another activation or process changed it`;
   return new ProtogateError('STATE_CONFLICT', `${text}; load it before the next change`, {
     cause,
-    textForCaller: `${text}; call again`,
+    textForCaller: `${text}; check the state before you repeat the call`,
   });
 }
 

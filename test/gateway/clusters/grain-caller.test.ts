@@ -119,7 +119,7 @@ describe('a bug in the gateway', () => {
     await connection.flush();
     const answer = await client.request('grain.K.i.M', '{}', { timeout: 30_000 });
     const error = { code: 500, err_code: 0, description: NEUTRAL };
-    assert.deepEqual(answer.json(), { code: 'INTERNAL', message: NEUTRAL, retryable: false, error });
+    assert.deepEqual(answer.json(), { code: 'INTERNAL', message: NEUTRAL, retryable: false, outcome: 'unknown', error });
     assertLogged();
   });
 
@@ -144,7 +144,7 @@ describe('a bug in the gateway', () => {
     const init = { method: 'POST', body: '{}', headers: { 'content-type': 'application/json' } };
     const answer = await fetch(`http://${http.address}/v1/grains/K/i/M`, init);
     assert.equal(answer.status, 500);
-    assert.deepEqual(await answer.json(), { code: 'INTERNAL', message: NEUTRAL, retryable: false });
+    assert.deepEqual(await answer.json(), { code: 'INTERNAL', message: NEUTRAL, retryable: false, outcome: 'unknown' });
     assertLogged();
   });
 });
@@ -414,7 +414,7 @@ it('refuses large replies when too many bytes wait for their conversion', async 
   const callAll = async () => {
     const calls = Array.from({ length: 100 }, () => clusters.call({ ...call, body: new Uint8Array(0) }));
     const refused = (await Promise.allSettled(calls)).filter(({ status }) => status === 'rejected') as PromiseRejectedResult[];
-    for (const { reason } of refused) assert.deepEqual([reason.code, reason.retryable], ['SHED', false]);
+    for (const { reason } of refused) assert.deepEqual([reason.code, reason.retryable, reason.outcome], ['SHED', false, 'unknown']);
     return refused.length;
   };
   assert.equal(await callAll(), 36);
@@ -506,7 +506,7 @@ it('callers get the reason of an error, and whether they can call again', async 
       const call = { kind: 'K', identity: reason, method: '-', messageType: 'google.protobuf.Empty', body: new Uint8Array(0) };
       const error = await clusters.call({ ...call, contentType: form, accept: form, headers: {} }).catch((thrown: unknown) => thrown);
       const message = `${reason}: no tea left`;
-      assert.deepEqual(errorResponse(error).body, { code: 'GRAIN_FAILED', message, retryable, reason });
+      assert.deepEqual(errorResponse(error).body, { code: 'GRAIN_FAILED', message, retryable, outcome: 'unknown', reason });
     }
   }
 });

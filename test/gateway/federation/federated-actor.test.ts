@@ -30,7 +30,11 @@ it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
     path: pathWith(10_000),
     logger: {},
   } as unknown as OfferedKind;
-  const actor = new FederatedActor(kind, { identity: 'a', cluster: { system: { root: { send() {} } } } } as unknown as ClusterInit);
+  const actor = new FederatedActor(kind, {
+    identity: 'a',
+    self: { id: 'a' },
+    cluster: { system: { root: { send() {} } } },
+  } as unknown as ClusterInit);
   const message = new EncodedMessage('Increment', new Uint8Array(1));
   for (let i = 0; i < 20; i++) actor.receive({ message, sender: {} as PID, headers: { 'X-A': 'x'.repeat(1000) } } as unknown as Context);
   assert.ok(errors.length >= 10);
@@ -51,9 +55,12 @@ it('messages that arrive while the actor is being located do not overtake earlie
         isKnown = true;
         void sendOthers();
       },
-      request: (_: string, message: EncodedMessage) => {
-        sent.push(message.typeName);
-        return new Promise((resolve) => answers.push(() => resolve(message)));
+      requireFullName: () => 'Counter',
+      membership: {
+        request: (_identity: string, _kind: string, message: EncodedMessage) => {
+          sent.push(message.typeName);
+          return new Promise((resolve) => answers.push(() => resolve(message)));
+        },
       },
     },
     entry: 'Counter',

@@ -182,7 +182,7 @@ describe('HTTP API: calls', () => {
       const response = await send('POST', path, json, '{}');
       const body = JSON.parse(response.text);
       assert.equal(response.status, status, path);
-      assert.deepEqual(Object.keys(body), ['code', 'message', 'retryable']);
+      assert.deepEqual(Object.keys(body), ['code', 'message', 'retryable', 'outcome']);
       assert.deepEqual([body.code, body.retryable], [code, retryable]);
       assert.ok(!response.text.includes('secret detail'));
     }
@@ -223,6 +223,7 @@ describe('HTTP API: calls', () => {
           code: 'SHED',
           message: '2 of 2 calls (limits.inFlight) are in flight, 2 of them for Echo, 2 for this actor; try again later',
           retryable: true,
+          outcome: 'not-applied',
         },
       ],
     );

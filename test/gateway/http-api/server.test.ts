@@ -51,7 +51,8 @@ describe('HTTP server', () => {
     ] as const) {
       const [head = '', body = ''] = (await sendBytes(url, bytes)).split('\r\n\r\n');
       assert.match(head, new RegExp(`^HTTP/1\\.1 ${status} .*content-type: application/json`, 's'));
-      assert.deepEqual(Object.keys(JSON.parse(body)), ['code', 'message', 'retryable']);
+      assert.deepEqual(Object.keys(JSON.parse(body)), ['code', 'message', 'retryable', 'outcome']);
+      assert.equal(JSON.parse(body).outcome, 'not-applied');
       assert.equal(JSON.parse(body).code, code);
     }
   });

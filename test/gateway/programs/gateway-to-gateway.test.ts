@@ -88,7 +88,13 @@ describe('a program that is another gateway', () => {
     await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
     await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { isbn: '42', retryable: 'false' } });
     const direct = await rig.request('grain.Failing.a.Fail');
-    assert.deepEqual(direct, { code: 'GRAIN_FAILED', reason: 'OUT_OF_STOCK', message: 'OUT_OF_STOCK: no more books', retryable: false });
+    assert.deepEqual(direct, {
+      code: 'GRAIN_FAILED',
+      reason: 'OUT_OF_STOCK',
+      message: 'OUT_OF_STOCK: no more books',
+      retryable: false,
+      outcome: 'unknown',
+    });
     assert.deepEqual(await rig.request('east.Failing.a.Fail', {}, { 'Grain-Membership': 'east-cs' }), direct);
   });
 
@@ -112,7 +118,12 @@ describe('a program that is another gateway', () => {
 
   it('keeps the error codes of the other gateway', async () => {
     await slow.stop();
-    const error = { code: 'UNREACHABLE', message: 'reply from grain.Slow.b.Sleep: actor.Slow.b.Sleep has no subscriber', retryable: true };
+    const error = {
+      code: 'UNREACHABLE',
+      message: 'reply from grain.Slow.b.Sleep: actor.Slow.b.Sleep has no subscriber',
+      retryable: true,
+      outcome: 'not-applied',
+    };
     assert.deepEqual(await rig.request('east.Slow.b.Sleep'), error);
   });
 

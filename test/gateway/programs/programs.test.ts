@@ -133,13 +133,19 @@ describe('a program in a C# cluster', () => {
           hello.reply(body, headers),
         ]);
       const [error] = await Promise.all([rig.request('grain.Hello.e.SayHello'), hello.reply(body, headers)]);
-      assert.deepEqual(error, { code: 'GRAIN_FAILED', reason, message: message === reason ? reason : `${reason}: ${message}`, retryable });
+      assert.deepEqual(error, {
+        code: 'GRAIN_FAILED',
+        reason,
+        message: message === reason ? reason : `${reason}: ${message}`,
+        retryable,
+        outcome: 'unknown',
+      });
     });
   }
 
   it('can reply with an error code of the NATS API', async () => {
     const [error] = await Promise.all([rig.request('other.Hello.e.SayHello'), hello.reply('who?', { 'Grain-Error': 'DENIED' })]);
-    assert.deepEqual(error, { code: 'DENIED', message: 'reply from actor.Hello.e.SayHello: who?', retryable: false });
+    assert.deepEqual(error, { code: 'DENIED', message: 'reply from actor.Hello.e.SayHello: who?', retryable: false, outcome: 'unknown' });
   });
 
   it('without a subscriber, all callers get UNREACHABLE with the subject', async () => {
@@ -148,7 +154,12 @@ describe('a program in a C# cluster', () => {
     await assert.rejects(FailingClient.of(csharp, 'a').fail({}), error);
     await assert.rejects(FailingClient.of(go, 'a').fail({}), { ...error, metadata: { retryable: 'true' } });
     for (const prefix of ['grain', 'other'])
-      assert.deepEqual(await rig.request(`${prefix}.Failing.a.Fail`), { code: 'UNREACHABLE', message, retryable: true });
+      assert.deepEqual(await rig.request(`${prefix}.Failing.a.Fail`), {
+        code: 'UNREACHABLE',
+        message,
+        retryable: true,
+        outcome: 'not-applied',
+      });
     assert.ok(
       rig.logger.lines.some((line) => line.level === 'warn' && line.message === `a call of a program failed: UNREACHABLE: ${message}`),
     );

@@ -168,14 +168,14 @@ test('an activation stops on a conflict, which is logged and retryable for the c
   assert.equal(await ask(system, activate(system, { store }, { dialect }).pid, 'get', dialect), 3);
 });
 
-test('callers in every dialect see that they can call again after a conflict', async (t) => {
+test('callers in every dialect get a retryable error after a conflict', async (t) => {
   const { system } = openSystem(t);
   for (const dialect of [csharp, go]) {
     const store = new MemoryStore();
     const older = activate(system, { store }, { dialect });
     await ask(system, older.pid, 'get', dialect);
     await ask(system, activate(system, { store }, { dialect }).pid, 'increment', dialect);
-    const expected = { reason: 'STATE_CONFLICT', retryable: true, message: /changed it; call again$/ };
+    const expected = { reason: 'STATE_CONFLICT', retryable: true, message: /changed it; check the state before you repeat the call$/ };
     await assert.rejects(ask(system, older.pid, 'increment', dialect), expected);
   }
 });

@@ -130,7 +130,7 @@ describe('the clients in examples/', () => {
     assert.deepEqual(await run(example('shell/client.sh'), [], { PATH: path }), [
       '{"message":"Hello shell from ts"}',
       '{"value":"3"}',
-      'try again later: {"code":"NO_SUCH_KIND","message":"no member hosts the kind Nobody","retryable":true,"error":{"code":404,"err_code":0,"description":"no member hosts the kind Nobody"}}',
+      'try again later: {"code":"NO_SUCH_KIND","message":"no member hosts the kind Nobody","retryable":true,"outcome":"not-applied","error":{"code":404,"err_code":0,"description":"no member hosts the kind Nobody"}}',
     ]);
   });
 

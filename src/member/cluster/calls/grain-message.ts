@@ -5,6 +5,7 @@ import type { Dialect } from '../../dialects/index.ts';
 import { copying } from '../../wire/index.ts';
 import { GrainError } from './grain-error.ts';
 import type { UnaryMethod } from './grain-service.ts';
+import { withOutcomeOf } from './outcome.ts';
 import { ProtobufCodec } from './protobuf-codec.ts';
 
 /** A method of a grain, with the code for its messages. */
@@ -85,7 +86,8 @@ export class GrainCall extends EncodedMessage {
     const read = this.#dialect.readReply(reply.typeName, reply.data);
     if ('error' in read) {
       const { reason, message, metadata } = read.error;
-      throw new GrainError(reason, message || reason || `${actor.kind}/${actor.identity} failed without a message`, { metadata });
+      const error = new GrainError(reason, message || reason || `${actor.kind}/${actor.identity} failed without a message`, { metadata });
+      throw withOutcomeOf(reply, error);
     }
     if ('empty' in read) return create(output.desc);
     if (read.typeName !== output.desc.typeName) throw unreadable(read.typeName);

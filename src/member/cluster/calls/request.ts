@@ -1,13 +1,14 @@
-import { ProtogateError } from '../../../common/errors.ts';
+import { isNotApplied, notApplied, ProtogateError, toError } from '../../../common/errors.ts';
 import { onceAborted, pause, within } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Timer } from '../../actor/clock.ts';
-import { type Headers, headersError, MessageEnvelope, messageOf } from '../../actor/envelope.ts';
+import { EncodedMessage, type Headers, headersError, MessageEnvelope, messageOf } from '../../actor/envelope.ts';
 import type { PendingReply } from '../../actor/future.ts';
 import type { PID } from '../../actor/pid.ts';
-import { type Activation, type ActivationFinder, type LookupResult, lookupError } from '../../dialects/index.ts';
+import { type Activation, type ActivationFinder, type Dialect, type LookupResult, lookupError } from '../../dialects/index.ts';
 import type { MemberList } from '../members/member-list.ts';
 import { GrainCall } from './grain-message.ts';
+import { errorAfterLoss, isRefusalOf, RESEND_HEADER, RefusalReply, replyAfterLoss } from './outcome.ts';
 import type { PidCache } from './pid-cache.ts';
 
 export interface ClusterRequestOptions {
@@ -21,10 +22,11 @@ export interface ClusterRequestOptions {
   readonly headers?: Headers | undefined;
   /**
    * Whether to send the message again if the member that hosts the actor is lost before it replies. The actor may then handle the message
-   * twice. A message that certainly reached no actor is always sent again.
+   * twice. A message that certainly reached no actor is always sent again. With `false`, the message has the header `Grain-Resend: false`,
+   * so that gateways do not send it again either.
    * @default true (as in C# and Go)
    */
-  readonly resend?: boolean;
+  readonly resend?: boolean | undefined;
   /** Name of the called method, for traces (`ClusterOptions.telemetry`). */
   readonly method?: string | undefined;
   /**
@@ -89,10 +91,12 @@ class ClusterRequest implements PendingReply {
   /** Why the last attempt failed. */
   why = 'its owner did not reply in time';
   retries = 0;
+  /** What happened to the first attempt that an actor may have handled. Undefined if all earlier attempts were refused. */
+  loss: string | undefined = undefined;
 
   // The current attempt. A request that waits for an activation or for its next attempt has none.
   target: PID | undefined = undefined;
-  /** The PID that receives the reply. */
+  /** The PID that receives the reply. Undefined after the attempt was refused or lost. */
   sender: PID | undefined = undefined;
   timeoutMs = 0;
   /** When to ask whether the activation has moved, in ms of `nodeClock`. `NEVER` if the deadline is earlier. */
@@ -116,7 +120,7 @@ class ClusterRequest implements PendingReply {
     this.message = message;
     this.call = call;
     this.options = options;
-    this.headers = options.headers === undefined ? undefined : { ...options.headers };
+    this.headers = options.resend === false ? { ...options.headers, [RESEND_HEADER]: 'false' } : options.headers && { ...options.headers };
     this.deadline = deadline;
     this.actorDeadline = actorDeadline;
     this.promise = new Promise(keepSettlers);
@@ -126,9 +130,11 @@ class ClusterRequest implements PendingReply {
 
   onReply(error: ProtogateError | undefined, messageOrEnvelope: unknown): void {
     this.options.signal?.removeEventListener('abort', this);
-    if (error === undefined) this.#settle(messageOf(messageOrEnvelope));
-    else if (error.code === 'DEAD_LETTER') this.#requests.onLost(this, { isUnhandled: true, isStopped: true, why: error.message });
-    else if (error.code === 'UNREACHABLE') this.#requests.onLost(this, { isUnhandled: true, isStopped: false, why: error.message });
+    const isUnhandled = isNotApplied(error);
+    if (isUnhandled) this.sender = undefined;
+    if (error === undefined) this.#settle(messageOrEnvelope);
+    else if (error.code === 'DEAD_LETTER' || error.code === 'UNREACHABLE')
+      this.#requests.onLost(this, { isUnhandled, isStopped: error.code === 'DEAD_LETTER', why: error.message });
     else {
       if (error.code === 'TIMEOUT' && this.message instanceof GrainCall)
         error.append('; the actor may be busy or hung, or wait for its own caller');
@@ -136,18 +142,32 @@ class ClusterRequest implements PendingReply {
     }
   }
 
+  /** Ends a request that has no reply. The outcome follows from its attempts, whatever the error is. */
   fail(reason: unknown): void {
-    // The reason of the signal belongs to the program.
-    if (reason instanceof ProtogateError && reason !== this.options.signal?.reason) this.#resolve(rejectWithCallers(reason));
-    else this.#reject(reason);
+    // The reason of the signal belongs to the program. It can be the error of another call.
+    if (reason === this.options.signal?.reason || !(reason instanceof ProtogateError))
+      this.#reject(isNotApplied(reason) ? (reason as ProtogateError).withOutcome('unknown') : reason);
+    else if (this.loss !== undefined) this.#resolve(rejectWithCallers(errorAfterLoss(this.loss, reason)));
+    else this.#resolve(rejectWithCallers(this.sender === undefined ? notApplied(reason) : reason));
   }
 
-  #settle(reply: unknown): void {
+  #settle(messageOrEnvelope: unknown): void {
     try {
+      const reply = this.#replyIn(messageOrEnvelope);
       this.#resolve(this.call === undefined ? reply : this.call.readReply(reply, this));
     } catch (error) {
-      this.fail(error);
+      this.#resolve(rejectWithCallers(toError(error)));
     }
+  }
+
+  #replyIn(messageOrEnvelope: unknown): unknown {
+    const { grain } = this.#requests;
+    const reply = messageOf(messageOrEnvelope);
+    if (!(reply instanceof EncodedMessage) || reply.typeName !== grain.errorTypeName) return reply;
+    if (this.loss !== undefined) return replyAfterLoss(this.loss, reply, grain);
+    // Always a new object: an actor in this process can reply with the RefusalReply of its own call.
+    const Reply = isRefusalOf(this.target!, messageOrEnvelope) ? RefusalReply : EncodedMessage;
+    return new Reply(reply.typeName, reply.data, reply.serializerId);
   }
 
   /** Called when the signal is aborted. */
@@ -167,6 +187,7 @@ interface Loss {
 
 export interface ClusterRequestsDeps {
   readonly system: ActorSystem;
+  readonly grain: Dialect['grain'];
   readonly members: MemberList;
   readonly cache: PidCache;
   /** Called when a member has replied that an activation does not exist. */
@@ -192,6 +213,10 @@ export class ClusterRequests {
     this.#deps = deps;
   }
 
+  get grain(): Dialect['grain'] {
+    return this.#deps.grain;
+  }
+
   /** Number of retries of all requests so far. */
   get retries(): number {
     return this.#retries;
@@ -212,9 +237,9 @@ export class ClusterRequests {
 
   /**
    * Sends a message to a virtual actor and returns the reply.
-   * @throws NO_SUCH_KIND; UNREACHABLE (not sent, or the member was lost); TIMEOUT (it may have been handled); SHED (also when the host has
-   * no room for the actor); TOO_LARGE; WIRE_REFUSED; BAD_REQUEST (the kind refuses the identity, or a name or a header is not a string); the
-   * signal's reason
+   * @throws NO_SUCH_KIND; UNREACHABLE (not sent, or the member was lost); TIMEOUT; SHED (also when the host has no room for the actor);
+   * TOO_LARGE; WIRE_REFUSED; BAD_REQUEST (the kind refuses the identity, or a name or a header is not a string); the signal's reason. The
+   * `outcome` of the error says whether the actor may have handled the message
    * @param call set it to the message if the promise must resolve with the output of the method
    */
   request(
@@ -228,7 +253,7 @@ export class ClusterRequests {
     const { clock, nodeClock } = system;
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, headers } = options;
     const error = typeof identity === 'string' && typeof kind === 'string' ? headersError(headers) : notStrings(identity, kind);
-    if (error !== undefined) return Promise.reject(error);
+    if (error !== undefined) return Promise.reject(notApplied(error));
     // A whole number needs no object of its own.
     const now = Math.ceil(nodeClock.now());
     const actorDeadline = clock === nodeClock ? undefined : clock.now() + timeoutMs;
@@ -304,11 +329,13 @@ export class ClusterRequests {
     const pid = request.target!;
     request.why = why;
     cache.removePid(pid);
+    if (isStopped) onMissing({ pid, identity, kind });
     if (!isUnhandled && options.resend === false) {
       request.fail(new ProtogateError('UNREACHABLE', `${kind}/${identity}: ${why}; it may have been handled`));
       return;
     }
-    if (isStopped) onMissing({ pid, identity, kind });
+    if (!isUnhandled) request.loss ??= why;
+    request.sender = undefined;
     void this.#findAndSend(request, pid);
   }
 

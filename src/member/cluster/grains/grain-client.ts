@@ -1,5 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { ProtogateError, toError } from '../../../common/errors.ts';
+import { notApplied, ProtogateError, toError } from '../../../common/errors.ts';
 import { type KindNames, kindName } from '../activations/kind.ts';
 import { GrainCall, type GrainMethod, reflectiveMethod } from '../calls/grain-message.ts';
 import type { UnaryMethod } from '../calls/grain-service.ts';
@@ -50,7 +50,7 @@ export abstract class GrainClient {
       call = new GrainCall(this.#cluster.dialect.grain, 'desc' in method ? method : reflectiveMethod(method), request);
     } catch (cause) {
       const text = `the argument of ${this.kind}.${'desc' in method ? method.desc.name : method.name}: ${toError(cause).message}`;
-      return Promise.reject(new ProtogateError('BAD_REQUEST', text, { cause }));
+      return Promise.reject(notApplied(new ProtogateError('BAD_REQUEST', text, { cause })));
     }
     const merged = options === undefined ? this.#defaults : { ...this.#defaults, ...options };
     return this.#cluster.call(this.identity, this.kind, call, merged) as Promise<MessageShape<Output>>;

@@ -1,6 +1,7 @@
-import { ProtogateError, toError } from '../../../common/errors.ts';
+import { isNotApplied, notApplied, ProtogateError, toError } from '../../../common/errors.ts';
 import { pause } from '../../../common/waiting.ts';
 import type { EncodedMessage } from '../../actor/index.ts';
+import { errorAfterLoss } from '../calls/outcome.ts';
 
 /**
  * What to do after a batch could not be published:
@@ -105,10 +106,14 @@ export class BatchingProducer {
   produce(message: unknown, { signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      this.#closed.signal.throwIfAborted();
-      if (this.#pending.length >= this.#options.maxQueue)
-        throw new ProtogateError('SHED', `${this.#options.maxQueue} messages are waiting to be published to ${this.topic}: slow down`);
-      this.#pending.push({ message: this.#deps.encode(message), signal, resolve, reject });
+      try {
+        this.#closed.signal.throwIfAborted();
+        if (this.#pending.length >= this.#options.maxQueue)
+          throw new ProtogateError('SHED', `${this.#options.maxQueue} messages are waiting to be published to ${this.topic}: slow down`);
+        this.#pending.push({ message: this.#deps.encode(message), signal, resolve, reject });
+      } catch (error) {
+        throw notApplied(error);
+      }
       this.#publishing ??= this.#publishAll();
     });
   }
@@ -121,7 +126,8 @@ export class BatchingProducer {
 
   #stop(reason: ProtogateError): void {
     this.#closed.abort(reason);
-    for (const { reject } of this.#pending.splice(0)) reject(this.#closed.signal.reason);
+    const error = notApplied(this.#closed.signal.reason);
+    for (const { reject } of this.#pending.splice(0)) reject(error);
   }
 
   async #publishAll(): Promise<void> {
@@ -141,6 +147,7 @@ export class BatchingProducer {
   }
 
   async #publish(messages: PendingMessage[]): Promise<void> {
+    let loss: string | undefined;
     for (let attempt = 1, batch = messages; ; attempt++) {
       batch = withoutAborted(batch);
       if (batch.length === 0) return;
@@ -149,7 +156,8 @@ export class BatchingProducer {
         for (const { resolve } of batch) resolve();
         return;
       } catch (thrown) {
-        const error = toError(thrown);
+        const error = loss !== undefined && thrown instanceof ProtogateError ? errorAfterLoss(loss, thrown) : toError(thrown);
+        if (!isNotApplied(error)) loss ??= error.message;
         const decision = this.#closed.signal.aborted ? 'failBatchAndStop' : await this.#decide(error, attempt, batch.length);
         if (typeof decision === 'object') {
           await pause(decision.retryAfterMs, this.#closed.signal);

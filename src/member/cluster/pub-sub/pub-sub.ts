@@ -1,5 +1,5 @@
 import { ByteBudget } from '../../../common/byte-budget.ts';
-import { ProtogateError } from '../../../common/errors.ts';
+import { notApplied, ProtogateError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import {
   type ActorSystem,
@@ -142,7 +142,7 @@ export class PubSub {
   /**
    * Publishes messages. Resolves when the topic has accepted them, before the subscribers receive them. Each subscriber receives them in
    * order.
-   * @throws UNREACHABLE (no subscriber received them: no member is available, or with C# a subscribed virtual actor cannot be found);
+   * @throws UNREACHABLE (no member is available, or with C# a subscribed virtual actor cannot be found);
    * TIMEOUT; TOO_LARGE; WIRE_REFUSED (peers may not know the type); the signal's reason
    */
   async publishBatch(topic: string, messages: readonly unknown[], options?: ClusterRequestOptions): Promise<void> {
@@ -203,9 +203,8 @@ export class PubSub {
   async #publish(topic: string, messages: readonly EncodedMessage[], options: ClusterRequestOptions | undefined): Promise<void> {
     const bytes = messages.reduce((sum, { data, typeName }) => sum + data.length + typeName.length, 0);
     if (bytes > MAX_BATCH_BYTES)
-      throw new ProtogateError(
-        'TOO_LARGE',
-        `a batch of ${bytes} bytes for the topic ${topic}; publish at most ${MAX_BATCH_BYTES} at a time`,
+      throw notApplied(
+        new ProtogateError('TOO_LARGE', `a batch of ${bytes} bytes for the topic ${topic}; publish at most ${MAX_BATCH_BYTES} at a time`),
       );
     const { status } = await this.#request(topic, new PubSubBatch(messages), PublishResponse, options);
     if (status !== PublishStatus.Ok)
@@ -217,7 +216,7 @@ export class PubSub {
     const { typeName, data, serializerId } = remote.serialization.serialize(message);
     const encoded = message instanceof EncodedMessage ? message : new EncodedMessage(typeName, data, serializerId);
     const refusal = remote.guard.contentRefusal(encoded);
-    if (refusal !== undefined) throw refusal;
+    if (refusal !== undefined) throw notApplied(refusal);
     return encoded;
   }
 

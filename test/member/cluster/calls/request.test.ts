@@ -28,6 +28,7 @@ function setUp(t: { after(end: () => unknown): void }) {
     system,
     members,
     onMissing() {},
+    grain: dialect.grain,
     hasEnded: () => owner.hasEnded,
     cache: new PidCache(10),
     findHere: () => undefined,
