@@ -15,6 +15,14 @@ const MECHANISMS: readonly (readonly [use: string, copy: RegExp, ...owners: stri
   ['limited', /new Throttle\(|#is\w*Logged\b/, 'common/limited.ts', 'common/console-logger.ts'],
   ['CallPath', /new ObservedCall\(/, 'gateway/calls/call-path.ts'],
   ['KindCatalog', /\.withShortName\(/, 'gateway/clusters/kind-catalog.ts'],
+  // Only the dialer installs the check of outgoing subjects and headers, so nothing else may connect or write.
+  ['Dialer', /import (?!type)(\{[^}]*\bconnect\b[^}]*\}|[^{;]+) from 'nats['/]|import\('nats['/]/, 'gateway/nats/client/dialer.ts'],
+  [
+    'installOutgoingCheck',
+    /\bprotocol\.(publish|subscribe|resub|_sub|sendCommand|outbound|transport\.send)\b/,
+    'gateway/nats/client/outgoing-check.ts',
+  ],
+  ['createHeaders', /new MsgHdrsImpl\(|[^.\w]headers\(\)[;,)]/, 'gateway/nats/client/header-decoder.ts'],
   ['the Writer of member/wire', /protobuf\.Writer/],
 ];
 

@@ -42,7 +42,8 @@ export class NotAcceptable extends ProtogateError {}
 
 /** What `encodeURIComponent` and `Uri.EscapeDataString` return. `+` is not allowed, because some functions write a space as `+`. */
 const ESCAPED = /^(?:[\w.~!'()*-]|%[\da-f]{2})+$/i;
-const NOT_ASCII = /[^\x20-\x7e]/;
+/** A `traceparent` that HTTP and NATS can return with the reply. A real one has 55 characters. */
+const RETURNABLE = /^[ -~]{0,1024}$/;
 /** A program that forwards a reply or a dead letter can also forward these headers. */
 const OF_OTHERS: ReadonlySet<string> = new Set(['grain-error', 'grain-outcome', 'grain-message-id']);
 const WORD_START = /(?:^|-)[a-z]/g;
@@ -122,8 +123,8 @@ export function readCallHeaders(
       }
     }
   }
-  // Invalid ones are ignored (W3C Trace Context). HTTP could not send this one with the response.
-  if (NOT_ASCII.test(passedOn['traceparent'] ?? '')) delete passedOn['traceparent'];
+  // Invalid ones are ignored (W3C Trace Context). The reply could not carry this one.
+  if (!RETURNABLE.test(passedOn['traceparent'] ?? '')) delete passedOn['traceparent'];
   const traceparent = passedOn['traceparent'];
   // W3C Trace Context: `tracestate` has no meaning without `traceparent`.
   if (traceparent === undefined) delete passedOn['tracestate'];

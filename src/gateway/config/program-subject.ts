@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { excerpt } from '../../common/excerpt.ts';
-import { MAX_SUBJECT_BYTES } from '../nats/outgoing-subjects.ts';
+import { checkSubject } from '../nats/client/outgoing-check.ts';
+import { MAX_ACTOR_SUBJECT_BYTES } from '../nats/outgoing-subjects.ts';
 import { escapeToken } from '../nats/subject.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import type { ProgramConfig } from './schema.ts';
@@ -33,11 +33,8 @@ export class ProgramSubject {
   /** @throws ProtogateError BAD_REQUEST if the identity is empty or too long for a subject, or contains a lone surrogate */
   of(identity: string, method: string): string {
     const subject = this.#tokens.map((token) => (token === IDENTITY ? escapeToken(identity) : token === METHOD ? method : token)).join('.');
-    if (Buffer.byteLength(subject) <= MAX_SUBJECT_BYTES) return subject;
-    throw new ProtogateError(
-      'BAD_REQUEST',
-      `the subject ${excerpt(subject)} has more than ${MAX_SUBJECT_BYTES} bytes: use a shorter identity`,
-    );
+    checkSubject(subject, MAX_ACTOR_SUBJECT_BYTES);
+    return subject;
   }
 }
 

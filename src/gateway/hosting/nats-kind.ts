@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Counter } from 'prom-client';
-import { ProtogateError } from '../../common/errors.ts';
+import { type ErrorCode, ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import type { Context } from '../../member/actor/index.ts';
 import { type ClusterKind, codedError, defineGrain, GrainError, type GrainMethods } from '../../member/cluster/index.ts';
@@ -16,6 +16,7 @@ import {
   type RequestRequest,
   type RequestResponseSchema,
 } from '../gen/nats_pb.ts';
+import { checkSubject } from '../nats/client/outgoing-check.ts';
 import {
   createHeaders,
   type Headers,
@@ -28,7 +29,7 @@ import {
   type Socket,
   toNatsError,
 } from '../nats/index.ts';
-import { OutgoingSubjects, subjectProblem } from '../nats/outgoing-subjects.ts';
+import { MAX_ACTOR_SUBJECT_BYTES, OutgoingSubjects } from '../nats/outgoing-subjects.ts';
 import type { SubjectPattern } from '../nats/subject-pattern.ts';
 import { PublishWindow } from './publish-window.ts';
 
@@ -54,6 +55,7 @@ export function natsKind(options: NatsKindOptions): ClusterKind {
 type Reason = Exclude<keyof typeof ErrorReason, 'UNSPECIFIED'>;
 type Outgoing = Pick<PublishRequest, 'subject' | 'data' | 'headers'>;
 
+const REASON_OF: Partial<Record<ErrorCode, Reason>> = { SHED: 'SHED', TOO_LARGE: 'TOO_LARGE', BAD_REQUEST: 'INVALID_ARGUMENT' };
 const TRACE = 'traceparent';
 /** Accepts only the reasons that nats.proto lists. */
 const failure: (reason: Reason, text: string, cause?: unknown) => GrainError = codedError;
@@ -103,7 +105,8 @@ class NatsMethods implements GrainMethods<typeof Nats> {
       // There is a connection, because `#send` has checked it in the same turn.
       const jetstream: JetStreamClient = connection()!.jetstream(limits.requestTimeout);
       const stored = jetstream.publish(subject, data, {
-        ...(headers && { headers }),
+        // The library adds the id and the stream. With headers of its own, it would throw errors of its own.
+        headers: headers ?? createHeaders(),
         ...(messageId !== '' && { msgID: messageId }),
         ...(stream !== '' && { expect: { streamName: stream } }),
       });
@@ -114,7 +117,7 @@ class NatsMethods implements GrainMethods<typeof Nats> {
         seq,
         duplicate,
       } = await stored.catch((error: unknown) => {
-        throw natsErrorCode(error) === undefined ? notFromStream(subject, error) : error;
+        throw natsErrorCode(error) === undefined && !(error instanceof ProtogateError) ? notFromStream(subject, error) : error;
       });
       if (typeof storedBy !== 'string' || !Number.isSafeInteger(seq)) throw notFromStream(subject);
       return { stream: storedBy, sequence: BigInt(seq), duplicate };
@@ -152,10 +155,9 @@ class NatsMethods implements GrainMethods<typeof Nats> {
     }
   }
 
-  /** @returns the size of the message in bytes. @throws GrainError */
+  /** @returns the size of the message in bytes. @throws GrainError; ProtogateError BAD_REQUEST */
   #check({ subject, data, headers }: Outgoing): number {
-    const problem = subjectProblem(subject);
-    if (problem !== undefined) throw failure('INVALID_ARGUMENT', `cannot publish to "${subject.slice(0, 100)}": ${problem}`);
+    checkSubject(subject, MAX_ACTOR_SUBJECT_BYTES);
     if (!this.#subjects.allows(subject)) {
       throw failure('DENIED', `actors may not publish to ${subject}: nats.publish.allow of the gateway does not include it`);
     }
@@ -166,17 +168,15 @@ class NatsMethods implements GrainMethods<typeof Nats> {
   }
 }
 
-/** @throws GrainError, or an error of the client library (BAD_HEADER), if a header is invalid */
+/** @throws GrainError if a header is reserved, or if there are too many */
 function headersOf({ headers }: Outgoing, ctx: Context): Headers | undefined {
   const trace = ctx.headers?.[TRACE];
   if (headers.length === 0 && trace === undefined) return undefined;
-  // Actors can send one header less than gateways accept, because this kind adds the trace header. The limit is also needed because the
-  // library takes quadratic time for headers.
+  // Actors can send one header less than gateways accept, because this kind adds the trace header.
   if (headers.length >= MAX_HEADER_LINES)
     throw failure('INVALID_ARGUMENT', `${headers.length} headers are too many; the maximum is ${MAX_HEADER_LINES - 1}`);
   const made = createHeaders();
   for (const { name, value } of headers) {
-    if (name === '') throw failure('INVALID_ARGUMENT', 'the name of a header is empty');
     if (/^nats-/i.test(name)) throw failure('INVALID_ARGUMENT', `the header ${name} is reserved for NATS`);
     made.append(name, value);
   }
@@ -201,7 +201,10 @@ function notFromStream(subject: string, cause?: unknown): GrainError {
 
 /** Converts known errors to a GrainError. Other errors are bugs: they are logged, and the caller gets no reason. */
 function failureOf(thrown: unknown, subject: string, socket: Socket | undefined): Error {
-  if (thrown instanceof ProtogateError) return thrown.code === 'SHED' ? failure('SHED', thrown.message) : thrown;
+  if (thrown instanceof ProtogateError) {
+    const reason = REASON_OF[thrown.code];
+    return reason === undefined ? thrown : failure(reason, thrown.message);
+  }
   const error = toNatsError(thrown);
   switch (natsErrorCode(error)) {
     case undefined:
@@ -210,12 +213,8 @@ function failureOf(thrown: unknown, subject: string, socket: Socket | undefined)
       return failure('STREAM_REFUSED', `the stream did not store the message: ${error.message}`, error);
     case 'NO_RESPONDERS':
       return failure('NO_RESPONDERS', `${subject} has no subscriber and no stream`, error);
-    case 'TOO_LARGE':
-      return failure('TOO_LARGE', 'the message exceeds max_payload of the NATS server', error);
     case 'NOT_PERMITTED':
       return failure('DENIED', `the NATS server does not permit the gateway to publish to ${subject} or to receive the reply`, error);
-    case 'BAD_HEADER':
-      return failure('INVALID_ARGUMENT', error.message, error);
     case 'BAD_JSON':
       return notFromStream(subject, error);
     case 'TIMEOUT':

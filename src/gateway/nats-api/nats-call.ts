@@ -1,4 +1,5 @@
 import { API_ERRORS, type ApiError, apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
+import { excerpt } from '../../common/excerpt.ts';
 import type { LimitedLogger } from '../../common/limited.ts';
 import { type CallHeaders, OUTCOME_HEADER } from '../api/call-headers.ts';
 import type { AnyCall, GrainReply } from '../api/cluster-client.ts';
@@ -9,6 +10,7 @@ import { requestName } from '../clusters/reply-errors.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { PublishResult } from '../nats/client/connection.ts';
 import { createHeaders, type Headers, type Message, sizeOf } from '../nats/client/message.ts';
+import { subjectProblem } from '../nats/client/outgoing-check.ts';
 import { printable } from '../nats/printable.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import { type ReplyHeaders, replyHeaders } from './reply-headers.ts';
@@ -51,11 +53,7 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
     // Messages of a push consumer get no reply, because a message on their reply subject would acknowledge them.
     if (!reply || reply.startsWith('$JS.ACK.')) return;
     if (context.replies.allows(reply)) this.#replySubject = reply;
-    else
-      this.refusal = new ProtogateError(
-        'DENIED',
-        `the reply subject ${reply} is not allowed (nats.inboxPrefixes); the caller gets no reply`,
-      );
+    else this.refusal = refusalOf(reply);
   }
 
   read(): AnyCall {
@@ -92,7 +90,8 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
   reply(reply: GrainReply | undefined): Outcome {
     if (reply === undefined) return OK;
     const result = this.#publish(reply.body, this.#headersOf(reply));
-    if (result !== 'too-large') return result === 'sent' ? OK : CANCELLED;
+    if (result === 'sent' || result === 'dropped') return result === 'sent' ? OK : CANCELLED;
+    if (result === 'invalid') return this.fail(new ProtogateError('GRAIN_FAILED', 'NATS cannot carry the name of the type of the reply'));
     const problem = `the reply has ${reply.body.length} bytes, more than the NATS server accepts (max_payload)`;
     return this.fail(new ProtogateError('TOO_LARGE', problem));
   }
@@ -135,6 +134,13 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
       log('dropped')?.warn({ subject: this.source }, 'dropped a reply: not connected to NATS, or the server reads too slowly');
     return result;
   }
+}
+
+function refusalOf(replySubject: string): ProtogateError {
+  const problem = subjectProblem(replySubject);
+  const reason = problem === undefined ? 'is not allowed (nats.inboxPrefixes)' : `is invalid: ${problem}`;
+  const text = `the reply subject ${excerpt(replySubject)} ${reason}; the caller gets no reply`;
+  return new ProtogateError(problem === undefined ? 'DENIED' : 'BAD_REQUEST', text);
 }
 
 /** @param ofGateway the `requestName` if the caller is another gateway. It logs the text, so the text must not quote the body */

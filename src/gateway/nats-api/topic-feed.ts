@@ -1,4 +1,4 @@
-import { type ApiErrorCode, toError } from '../../common/errors.ts';
+import { type ApiErrorCode, ProtogateError, toError } from '../../common/errors.ts';
 import { type LimitedLogger, limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
@@ -17,7 +17,7 @@ export interface TopicFeedOptions {
   readonly membership: Pick<Membership, 'canCall' | 'cluster' | 'clusterName' | 'dialect' | 'watch'>;
   /** Only the gateway with the lease of the route subscribes. */
   readonly leases: Pick<GroupLeases, 'open'>;
-  readonly connection: Pick<NatsConnection, 'publish' | 'onPublishRefused'>;
+  readonly connection: Pick<NatsConnection, 'send' | 'onPublishRefused'>;
   readonly transcoder: Pick<Transcoder, 'fromProtobuf'>;
   readonly logger: Logger;
 }
@@ -165,18 +165,13 @@ export class TopicFeed {
       const headers = createHeaders();
       headers.append('Content-Type', contentType);
       headers.append('Grain-Type', typeName);
-      const result = connection.publish(subject, body, headers);
-      if (result === 'sent') count('OK');
-      else if (result === 'dropped') count('UNREACHABLE', 'not connected to NATS, or the server reads too slowly');
-      else {
-        const text = `a ${typeName} of ${body.length} bytes exceeds max_payload of the NATS server and was dropped`;
-        count('TOO_LARGE', text);
-        this.#limited('too large')?.warn(this.#fields, text);
-      }
+      if (connection.send(subject, body, headers)) count('OK');
+      else count('UNREACHABLE', 'not connected to NATS, or the server reads too slowly');
     } catch (error) {
-      const text = `a ${typeName} cannot be published and was dropped`;
-      count('BAD_REQUEST', text);
-      this.#limited('unreadable')?.warn({ ...this.#fields, err: toError(error) }, text);
+      const isTooLarge = error instanceof ProtogateError && error.code === 'TOO_LARGE';
+      const text = `a ${typeName} ${isTooLarge ? 'exceeds max_payload of the NATS server' : 'cannot be published'} and was dropped`;
+      count(isTooLarge ? 'TOO_LARGE' : 'BAD_REQUEST', text);
+      this.#limited(isTooLarge ? 'too large' : 'unreadable')?.warn({ ...this.#fields, err: toError(error) }, text);
     }
   }
 }

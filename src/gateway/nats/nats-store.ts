@@ -39,7 +39,7 @@ interface BucketOptions {
   readonly logger?: Logger;
 }
 
-/** Space for the headers of a save. A server closes the connection of a client that exceeds `max_payload`. */
+/** Space for the headers of a save, which count for `max_payload`. */
 const HEADER_BYTES = 256;
 /**
  * Maximum total size of the states that are loaded at the same time, as replies. The server disconnects a client if more than `max_pending` bytes

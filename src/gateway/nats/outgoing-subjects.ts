@@ -1,7 +1,7 @@
 import { SubjectPattern } from './subject-pattern.ts';
 
-/** The NATS server closes a connection that sends a line of more than 4096 bytes. The subject is part of that line. */
-export const MAX_SUBJECT_BYTES = 1024;
+/** Maximum size of a subject that actors publish to, and of the subject of a request to a program (docs/LIMITS.md). */
+export const MAX_ACTOR_SUBJECT_BYTES = 1024;
 
 /**
  * The subjects that actors may publish to. Wildcards never match the first part of reserved subjects: those of NATS (`$JS.…`, `_INBOX.…`)
@@ -29,15 +29,5 @@ export class OutgoingSubjects {
     if (subject.startsWith(this.#grainPrefix)) return this.#grainPrefix;
     const isReserved = /^[$_]/.test(subject) || this.#ofPrograms.some((pattern) => pattern.matches(subject));
     return isReserved ? (/^[^.]*\.?/.exec(subject)?.[0] ?? '') : '';
-  }
-}
-
-/** Why a message cannot be published on a subject. Undefined if it can. */
-export function subjectProblem(subject: string): string | undefined {
-  if (Buffer.byteLength(subject) > MAX_SUBJECT_BYTES) return `it has more than ${MAX_SUBJECT_BYTES} bytes`;
-  try {
-    return SubjectPattern.parse(subject).wildcards > 0 ? 'it has wildcards' : undefined;
-  } catch (error) {
-    return (error as Error).message;
   }
 }

@@ -1,3 +1,4 @@
+import { subjectProblem } from './client/outgoing-check.ts';
 import { SubjectPattern } from './subject-pattern.ts';
 
 export interface ReplySubjectsOptions {
@@ -38,7 +39,9 @@ export class ReplySubjects {
     }
   }
 
+  /** Also false if NATS cannot carry the subject. The actor must not get a request whose reply cannot be sent. */
   allows(subject: string): boolean {
+    if (subjectProblem(subject) !== undefined) return false;
     if (subject.startsWith(OTHER_ACCOUNT)) return true;
     if (this.#inboxPrefixes?.some((prefix) => subject.startsWith(prefix)) === false) return false;
     if (this.#reserved.some((prefix) => subject.startsWith(prefix))) return false;

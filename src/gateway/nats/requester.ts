@@ -41,7 +41,7 @@ export class Requester {
 
   /**
    * Resolves with the first reply. The caller limits the number of pending requests.
-   * @throws ProtogateError TIMEOUT; UNREACHABLE (no connection, no subscriber, no permission); TOO_LARGE (`max_payload`); STOPPED
+   * @throws ProtogateError TIMEOUT; UNREACHABLE (no connection, no subscriber, no permission); STOPPED; the errors of `NatsConnection.send`
    */
   request(subject: string, data: Uint8Array, headers: Headers, timeoutMs: number): Promise<Message> {
     return new Promise((resolve, reject) => {
@@ -49,14 +49,13 @@ export class Requester {
       const timer = setTimeout(() => void this.#onTimeout(id), timeoutMs);
       const token = randomUUID();
       const id = this.#pending.add({ subject, token, timer, timeoutMs, resolve, reject });
-      const result = this.#connection.publish(subject, data, headers, `${this.#inbox}${id}.${token}`);
-      if (result === 'sent') return;
-      this.#take(id);
-      throw notApplied(
-        result === 'too-large'
-          ? new ProtogateError('TOO_LARGE', `the request to ${subject} exceeds max_payload of the NATS server`)
-          : new ProtogateError('UNREACHABLE', `the request to ${subject} was not sent: NATS is not connected, or reads too slowly`),
-      );
+      try {
+        if (this.#connection.send(subject, data, headers, `${this.#inbox}${id}.${token}`)) return;
+        throw new ProtogateError('UNREACHABLE', `the request to ${subject} was not sent: NATS is not connected, or reads too slowly`);
+      } catch (error) {
+        this.#take(id);
+        throw notApplied(error);
+      }
     });
   }
 

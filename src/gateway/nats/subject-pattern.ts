@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { patternProblem } from './client/outgoing-check.ts';
 
 /** A NATS subject with wildcards: `*` matches one token, `>` at the end matches one or more. */
 export class SubjectPattern {
@@ -62,13 +63,10 @@ export class SubjectPattern {
   }
 
   #problem(): string | undefined {
-    for (const [index, token] of this.#tokens.entries()) {
-      if (token === '') return 'it has an empty token';
-      if (/[\s\p{Cc}]/u.test(token)) return 'it contains a space or a control character';
-      if (!isWildcard(token) && /[*>]/.test(token)) return 'a wildcard (* or >) must be a whole token';
-      if (token === '>' && index < this.#tokens.length - 1) return '> must be the last token';
-    }
-    return undefined;
+    // NATS accepts these two, but in a configuration they are typing errors.
+    if (/[\s\p{Cc}]/u.test(this.text)) return 'it contains a space or a control character';
+    if (this.#tokens.some((token) => !isWildcard(token) && /[*>]/.test(token))) return 'a wildcard (* or >) must be a whole token';
+    return patternProblem(this.text);
   }
 }
 

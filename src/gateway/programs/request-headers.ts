@@ -1,19 +1,15 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { excerpt } from '../../common/excerpt.ts';
 import type { Headers as ActorHeaders } from '../../member/actor/index.ts';
 import { RESEND_HEADER } from '../../member/cluster/index.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { isCallerHeader, KIND_HEADER } from '../nats/call-headers.ts';
-import { type Headers, headersFrom } from '../nats/client/message.ts';
+import { createHeaders, type Headers } from '../nats/client/message.ts';
 import { MAX_HEADER_LINES } from '../nats/index.ts';
 import { escapeToken } from '../nats/subject.ts';
 
 /** Leaves room for the headers of the gateway, so that another gateway accepts the request. */
 const MAX_CALLER_HEADERS = MAX_HEADER_LINES - 10;
-/** Visible ASCII characters except the colon. */
-const NAME = /^[!-9;-~]+$/;
-const LINE_BREAK = /[\r\n]/;
 /** Clients remove spaces at the ends of a header, and some can read only ASCII. Two identities could then look the same. */
 const PLAIN_IDENTITY = /^[!-~](?:[ -~]*[!-~])?$/;
 
@@ -31,17 +27,12 @@ export interface RequestInfo {
 
 /**
  * Returns the headers that are the same in all attempts of a call.
- * @throws ProtogateError BAD_REQUEST if NATS cannot carry a header of the caller
+ * @throws ProtogateError BAD_REQUEST if the caller has sent too many headers
  */
 export function callHeaders({ kind, identity, method, membership, contentType, resend }: RequestInfo, ofCaller: ActorHeaders): HeaderList {
   const passedOn = Object.entries(ofCaller).filter(([name]) => isCallerHeader(name));
   if (passedOn.length > MAX_CALLER_HEADERS)
     throw new ProtogateError('BAD_REQUEST', `${passedOn.length} headers are too many for NATS; the maximum is ${MAX_CALLER_HEADERS}`);
-  for (const [name, value] of passedOn) {
-    if (NAME.test(name) && !LINE_BREAK.test(value)) continue;
-    const rule = 'use only visible ASCII characters except : in its name, and no line break in its value';
-    throw new ProtogateError('BAD_REQUEST', `the header "${excerpt(name)}" cannot be sent over NATS: ${rule}`);
-  }
   return [
     [KIND_HEADER, kind],
     PLAIN_IDENTITY.test(identity) ? ['Grain-Identity', identity] : ['Grain-Identity-Escaped', escapeIdentity(identity)],
@@ -55,7 +46,7 @@ export function callHeaders({ kind, identity, method, membership, contentType, r
 
 /** @param leftMs the rest of the deadline */
 export function requestHeaders(ofCall: HeaderList, leftMs: number, attempt: number): Headers {
-  return headersFrom([[TIMEOUT_HEADER, `${Math.max(1, Math.floor(leftMs))}ms`], ['Grain-Attempt', String(attempt)], ...ofCall]);
+  return createHeaders([[TIMEOUT_HEADER, `${Math.max(1, Math.floor(leftMs))}ms`], ['Grain-Attempt', String(attempt)], ...ofCall]);
 }
 
 /** @throws ProtogateError BAD_REQUEST if the identity is empty or contains a lone surrogate */

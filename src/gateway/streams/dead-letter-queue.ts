@@ -326,5 +326,5 @@ function hasNoStream(thrown: unknown): boolean {
 }
 
 function isTooLarge(thrown: unknown): boolean {
-  return natsErrorCode(thrown) === 'TOO_LARGE' || jetstreamErrorCode(thrown) === MESSAGE_TOO_LARGE;
+  return (thrown instanceof ProtogateError && thrown.code === 'TOO_LARGE') || jetstreamErrorCode(thrown) === MESSAGE_TOO_LARGE;
 }

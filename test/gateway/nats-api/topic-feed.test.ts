@@ -24,7 +24,7 @@ it('a gateway that cannot subscribe to a topic lets another gateway try, until t
         return { term: 1, release() {} };
       },
     },
-    connection: { publish: () => 'sent', onPublishRefused: () => () => {} },
+    connection: { send: () => true, onPublishRefused: () => () => {} },
     transcoder: { fromProtobuf: () => new Uint8Array() },
   });
   assert.ok(lease.isReady());

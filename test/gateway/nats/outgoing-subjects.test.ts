@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { OutgoingSubjects, subjectProblem } from '../../../src/gateway/nats/outgoing-subjects.ts';
+import { OutgoingSubjects } from '../../../src/gateway/nats/outgoing-subjects.ts';
 import { SubjectPattern } from '../../../src/gateway/nats/subject-pattern.ts';
 
 describe('the subjects that actors may publish to', () => {
@@ -38,11 +38,5 @@ describe('the subjects that actors may publish to', () => {
     assert.ok(!new OutgoingSubjects(['$KV.>'], 'grain').allows('$JS.API.INFO'));
     const deep = new OutgoingSubjects(['north.>', '*.grain.>'], 'north.grain');
     assert.ok(deep.allows('north.other') && !deep.allows('north.grain.x.y.z'));
-  });
-
-  it('must be valid NATS subjects without wildcards', () => {
-    assert.equal(subjectProblem('events.a'), undefined);
-    for (const subject of ['', 'a..b', 'a.', 'a b', 'a.\r\nPUB x 0', 'a.*', '>', 'é'.repeat(513)])
-      assert.ok(subjectProblem(subject), subject);
   });
 });

@@ -5,11 +5,12 @@ import { Listeners } from '../../../common/listeners.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { deferred, pause, unlessAborted, within } from '../../../common/waiting.ts';
 import type { PartStatus } from '../../api/readiness.ts';
+import { tolerateCarriageReturns } from './carriage-returns.ts';
 import { Dialer, type DialerOptions } from './dialer.ts';
-import { natsErrorCode } from './errors.ts';
 import { installHeaderDecoder } from './header-decoder.ts';
 import { LivenessProbe } from './liveness-probe.ts';
 import type { Headers } from './message.ts';
+import { checkSubscription } from './outgoing-check.ts';
 import { limitReads } from './read-limit.ts';
 import type { Socket } from './socket.ts';
 import { unref } from './unref.ts';
@@ -30,8 +31,11 @@ export interface NatsSubscriptionOptions {
   readonly queue?: string;
 }
 
-/** `dropped`: the gateway is not connected to NATS, or the server reads too slowly. `too-large`: the message exceeds the server's `max_payload`. */
-export type PublishResult = 'sent' | 'dropped' | 'too-large';
+/**
+ * `dropped`: the gateway is not connected to NATS, or the server reads too slowly. `too-large`: the message exceeds the server's `max_payload`,
+ * or its headers have 64 KiB or more. `invalid`: NATS cannot carry a subject or a header of the message; the log says why.
+ */
+export type PublishResult = 'sent' | 'dropped' | 'too-large' | 'invalid';
 
 /** A subscription that is repeated on every new connection. */
 interface ManagedSubscription {
@@ -59,6 +63,8 @@ const MAX_UNSENT_BYTES = 128 * 1024 ** 2;
  *
  * The reconnect feature of the client library is disabled. With it, the library would leak memory for every failed dial (nats.js issue 433) and
  * buffer messages without a limit while it reconnects. Instead, each reconnect creates a new connection of the library.
+ *
+ * Every subject and header is checked before it is sent, also by `client` and `jetstream`: their methods fail like `send`.
  *
  * `client`, `jetstream` and `jetstreamManager` return objects of the library `nats`, with its types. Only this folder imports the library. The rest
  * of the gateway uses the same objects through the types of this folder (`Message`, `Socket`, `JetStreamManager`).
@@ -175,31 +181,54 @@ export class NatsConnection {
     if (!this.connected) ended.throwIfAborted();
   }
 
-  /** Never throws. Messages that cannot be sent are dropped and counted. @param reply the reply subject of a request */
+  /** Like `send`, but never throws. */
   publish(subject: string, data: Uint8Array, headers?: Headers, reply?: string): PublishResult {
+    try {
+      return this.send(subject, data, headers, reply) ? 'sent' : 'dropped';
+    } catch (thrown) {
+      if ((thrown as ProtogateError).code === 'TOO_LARGE') return 'too-large';
+      this.#dropped++;
+      this.#limited('invalid')?.error({}, `cannot publish: ${toError(thrown).message}`);
+      return 'invalid';
+    }
+  }
+
+  /**
+   * Returns false if the message was dropped and counted: there is no connection, or the server reads too slowly.
+   *
+   * @param reply the reply subject of a request
+   * @throws ProtogateError BAD_REQUEST if NATS cannot carry a subject or a header; TOO_LARGE, see `PublishResult`. Nothing was sent
+   */
+  send(subject: string, data: Uint8Array, headers?: Headers, reply?: string): boolean {
     const socket = this.#socket;
     if (socket === undefined || socket.isClosed()) {
       this.#dropped++;
-      return 'dropped';
+      return false;
     }
     if (unsentBytes(socket) > MAX_UNSENT_BYTES) {
       this.#dropped++;
       this.#limited('slow')?.warn({ server: socket.getServer() }, 'the NATS server reads too slowly: dropped a message');
-      return 'dropped';
+      return false;
     }
     try {
       (socket as Socket).publish(subject, data, { headers, reply });
-      return 'sent';
+      return true;
     } catch (error) {
-      if (natsErrorCode(error) === 'TOO_LARGE') return 'too-large';
+      if (error instanceof ProtogateError) throw error;
       this.#limited('publish')?.error({ subject, err: toError(error) }, `cannot publish: ${toError(error).message}`);
       this.#dropped++;
-      return 'dropped';
+      return false;
     }
   }
 
-  /** Subscribes on this and all later connections. The returned function unsubscribes and resolves after the last message was handled. */
+  /**
+   * Subscribes on this and all later connections. The returned function unsubscribes and resolves after the last message was handled.
+   *
+   * @throws ProtogateError BAD_REQUEST for an invalid subject or queue group
+   */
   subscribe(subject: string, handler: NatsHandler, options: NatsSubscriptionOptions = {}): () => Promise<void> {
+    // There may be no connection yet, and the error would end the loop that connects.
+    checkSubscription(subject, options.queue);
     const subscription: ManagedSubscription = { subject, queue: options.queue, handler, active: undefined, isRefused: false };
     this.#subscriptions.add(subscription);
     if (this.#socket) this.#activate(subscription, this.#socket);
@@ -255,6 +284,7 @@ export class NatsConnection {
   /** Uses one connection until it ends or is replaced. Returns its replacement. */
   async #run(socket: NatsSocket): Promise<NatsSocket | undefined> {
     installHeaderDecoder(socket);
+    tolerateCarriageReturns(socket);
     limitReads(socket);
     const leaving = new AbortController();
     const watching = this.#watchStatus(socket, () => leaving.abort());

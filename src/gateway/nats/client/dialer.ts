@@ -3,9 +3,11 @@ import { type ConnectionOptions, connect, type NatsConnection as NatsSocket } fr
 import type { NatsConnectionImpl } from 'nats/lib/nats-base-client/nats.js';
 import { backoffMs } from '../../../common/backoff.ts';
 import { toError } from '../../../common/errors.ts';
+import { excerpt } from '../../../common/excerpt.ts';
 import { limited } from '../../../common/limited.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { authentication, type NatsServers, type NatsTarget, parseServers, tlsOptions } from './dial-options.ts';
+import { installOutgoingCheck } from './outgoing-check.ts';
 
 export interface DialerOptions extends NatsTarget {
   /** Client name, shown by the monitoring of the server. */
@@ -48,6 +50,7 @@ export class Dialer {
       if (signal.aborted) return undefined;
       try {
         const socket = await connect(await this.#dialOptions(server));
+        installOutgoingCheck(socket);
         // Without reconnects, the library never settles a flush or a drain that was pending when the connection ended.
         void socket.closed().then(() => (socket as NatsConnectionImpl).protocol.resetOutbound());
         return socket;
@@ -73,7 +76,8 @@ export class Dialer {
     const { name, tls, credentials = this.#servers.credentials } = this.#options;
     return {
       servers: server,
-      name,
+      // The name is part of a line, which has a limit.
+      name: excerpt(name),
       reconnect: false,
       timeout: DIAL_TIMEOUT_MS,
       pingInterval: 10_000,

@@ -24,13 +24,11 @@ export function toNatsError(thrown: unknown): Error {
 }
 
 /** `JETSTREAM`: the server refused a JetStream request, see `jetstreamErrorCode`. `OTHER`: any other error of the client library. */
-export type NatsErrorCode = 'JETSTREAM' | 'NO_RESPONDERS' | 'TOO_LARGE' | 'NOT_PERMITTED' | 'BAD_HEADER' | 'BAD_JSON' | 'TIMEOUT' | 'OTHER';
+export type NatsErrorCode = 'JETSTREAM' | 'NO_RESPONDERS' | 'NOT_PERMITTED' | 'BAD_JSON' | 'TIMEOUT' | 'OTHER';
 
 const CODES: Readonly<Record<string, NatsErrorCode>> = {
   [ErrorCode.NoResponders]: 'NO_RESPONDERS',
-  [ErrorCode.MaxPayloadExceeded]: 'TOO_LARGE',
   [ErrorCode.PermissionsViolation]: 'NOT_PERMITTED',
-  [ErrorCode.BadHeader]: 'BAD_HEADER',
   [ErrorCode.BadJson]: 'BAD_JSON',
   [ErrorCode.Timeout]: 'TIMEOUT',
 };

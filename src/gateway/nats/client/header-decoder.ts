@@ -3,6 +3,7 @@ import { type Msg, type MsgHdrs, MsgHdrsImpl, type NatsConnection as NatsSocket 
 import type { StoredMsgImpl } from 'nats/lib/jetstream/jsmstream_api.js';
 import { MsgImpl } from 'nats/lib/nats-base-client/msg.js';
 import type { NatsConnectionImpl } from 'nats/lib/nats-base-client/nats.js';
+import { ProtogateError } from '../../../common/errors.ts';
 import type { StoredMessage } from './jetstream.ts';
 import type { Headers } from './message.ts';
 
@@ -23,11 +24,23 @@ const BLANKS = ' \t\r\n';
 const PROBLEM = Symbol('problem');
 /** Invalid UTF-8 becomes U+FFFD, as in the library. */
 const UTF8 = new TextDecoder();
+/** The library removes a byte order mark at the beginning of a subject, so a reply would go to another subject. */
+const SUBJECT_UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 type CheckedHeaders = MsgHdrsImpl & { [PROBLEM]?: string };
 
 /** A message whose headers are read by `decodeHeaders`. */
 class SafeMessage extends MsgImpl {
+  override get subject(): string {
+    this._subject ??= SUBJECT_UTF8.decode(this._msg.subject);
+    return this._subject;
+  }
+
+  override get reply(): string {
+    this._reply ??= SUBJECT_UTF8.decode(this._msg.reply);
+    return this._reply;
+  }
+
   override get headers(): MsgHdrs | undefined {
     if (this._msg.hdr > -1) this._headers ??= decodeHeaders(this._rdata.subarray(0, this._msg.hdr));
     return this._headers;
@@ -45,14 +58,19 @@ class SafeMessage extends MsgImpl {
  */
 export function installHeaderDecoder(socket: NatsSocket): void {
   const { protocol } = socket as NatsConnectionImpl;
-  // Copy of the library's method. Only the class of the message differs.
+  // Copy of the library's method. Only the class of the message and the `catch` differ.
   protocol.processMsg = (head, data) => {
     protocol.inMsgs++;
     protocol.inBytes += data.length;
     const subscription = protocol.subscriptions.get(head.sid);
     if (subscription === undefined) return;
     subscription.received++;
-    subscription.callback(null, new SafeMessage(head, data, protocol) as Msg);
+    try {
+      subscription.callback(null, new SafeMessage(head, data, protocol) as Msg);
+    } catch (error) {
+      // The library itself replies to flow control messages. If the reply subject is refused, the message is not from the server.
+      if (!(error instanceof ProtogateError)) throw error;
+    }
     if (subscription.max !== undefined && subscription.received >= subscription.max) subscription.unsubscribe();
   };
 }

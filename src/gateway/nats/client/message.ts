@@ -1,4 +1,4 @@
-import { headers, type MsgHdrs, MsgHdrsImpl } from 'nats';
+import { type MsgHdrs, MsgHdrsImpl } from 'nats';
 
 /** A message from NATS. */
 export interface Message {
@@ -26,14 +26,18 @@ export interface Headers extends Iterable<[name: string, values: string[]]> {
   append(name: string, value: string): void;
 }
 
-export function createHeaders(): Headers {
-  return headers();
+/** Checks nothing, because the connection checks all headers (`outgoing-check.ts`). The library's `append` also takes quadratic time. */
+class UncheckedHeaders extends MsgHdrsImpl {
+  override append(name: string, value: string): void {
+    const values = this.headers.get(name);
+    if (values === undefined) this.headers.set(name, [value]);
+    else values.push(value);
+  }
 }
 
-/** Takes linear time, unlike `append`, and checks nothing. The names must be valid and different, and the values must have no line break. */
-export function headersFrom(entries: Iterable<readonly [name: string, value: string]>): Headers {
-  const created = new MsgHdrsImpl();
-  for (const [name, value] of entries) created.headers.set(name, [value]);
+export function createHeaders(entries: Iterable<readonly [name: string, value: string]> = []): Headers {
+  const created = new UncheckedHeaders();
+  for (const [name, value] of entries) created.append(name, value);
   return created;
 }
 
