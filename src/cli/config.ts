@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { ProtogateError } from '../common/errors.ts';
-import { writeJson } from '../common/output.ts';
+import { printable, writeJson } from '../common/output.ts';
+import { findDoubts } from '../gateway/checks/doubts.ts';
 import { loadSchemas } from '../gateway/checks/schemas.ts';
 import {
   ConfigError,
@@ -8,6 +9,7 @@ import {
   describeConfig,
   findExpiredCertificates,
   formatOrigin,
+  formatProblem,
   type GatewayConfig,
   tlsSections,
 } from '../gateway/config/index.ts';
@@ -30,18 +32,20 @@ function addCheck(config: Command, context: CliContext): void {
     .description('report all problems of a configuration; exit code 2 if there are any')
     .addHelpText('after', '\nExample:\n  $ protogate config check -c gateway.yaml')
     .action(async (options: ConfigOptions) => {
-      let host: GatewayConfig['host'];
+      let checked: GatewayConfig;
       try {
-        ({ host } = await check(options, context));
+        checked = await check(options, context);
       } catch (error) {
         if (!options.json || !(error instanceof ProtogateError && error.code === 'CONFIG_INVALID')) throw error;
         const problems = error instanceof ConfigError ? error.problems : [{ key: '', message: error.message }];
         writeJson(context.stdout, { valid: false, problems });
         throw new Exit(EXIT.usage);
       }
-      if (options.json) writeJson(context.stdout, { valid: true, problems: [] });
+      const warnings = findDoubts(checked);
+      if (options.json) writeJson(context.stdout, { valid: true, problems: [], ...(warnings.length > 0 && { warnings }) });
       else {
-        const note = host === undefined ? '' : '. The module in `host` was not checked, because this would run its code';
+        for (const warning of warnings) context.stderr.write(`warning: ${printable(formatProblem(warning))}\n`);
+        const note = checked.host === undefined ? '' : '. The module in `host` was not checked, because this would run its code';
         context.stdout.write(`${configFile(options) ?? 'the configuration'} is valid${note}\n`);
       }
     });

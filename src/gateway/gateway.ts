@@ -6,6 +6,7 @@ import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
 import { type PartStatus, RECOVERY_MS, type ReadinessReport } from './api/readiness.ts';
 import { Turns } from './calls/turns.ts';
+import { findDoubts } from './checks/doubts.ts';
 import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
 import { GrainCaller } from './clusters/grain-caller.ts';
@@ -16,8 +17,10 @@ import { Membership } from './clusters/membership.ts';
 import { statusOf } from './clusters/status.ts';
 import { Stores } from './clusters/stores.ts';
 import { UnhostedKinds } from './clusters/unhosted-kinds.ts';
+import { protectHttp } from './config/access-rule.ts';
 import { Certificates } from './config/certificates.ts';
 import type { GatewayConfig } from './config/index.ts';
+import { formatProblem } from './config/problem.ts';
 import type { GatewayAddresses, GatewayDependencies, RunningGateway } from './contract.ts';
 import { StateReader } from './dashboard/state-reader.ts';
 import type { DoctorReport } from './doctor/check.ts';
@@ -53,6 +56,7 @@ export async function startGateway(config: GatewayConfig, { logger, signal, orig
       { node },
       `a JSON body of 1 MB can block this gateway for half a minute (CVE-2026-21717): install Node.js ${fixed} or later`,
     );
+  for (const doubt of findDoubts(config)) logger.warn({}, formatProblem(doubt));
   const gateway = new Gateway(config, logger, await loadHostedOrWarn(config.host, logger, signal), originOf);
   try {
     await gateway.start(signal);
@@ -263,6 +267,7 @@ class Gateway implements RunningGateway {
       maxInFlight: limits.inFlight,
       maxInFlightBytes: limits.inFlightBytes,
       access: this.#access,
+      remedyIfOpen: protectHttp(this.#config),
       turns: this.#turns,
       deadLetters: () => this.#nats?.streams.deadLetters,
       state: () => this.#state.read(),

@@ -7,6 +7,7 @@ import { findMembershipProblems } from './memberships.ts';
 import { findProgramProblems } from './programs.ts';
 import { findRouteProblems } from './routes.ts';
 import { findStreamProblems } from './streams.ts';
+import { findTopicLoops } from './topic-loop.ts';
 
 /** Values that are valid on their own but conflict with another part of the configuration. */
 export function findConflicts(config: GatewayConfig): ConfigProblem[] {
@@ -14,6 +15,7 @@ export function findConflicts(config: GatewayConfig): ConfigProblem[] {
     ...findMembershipProblems(config),
     ...findHostProblems(config),
     ...findRouteProblems(config),
+    ...findTopicLoops(config),
     ...findStreamProblems(config),
     ...findAccessProblems(config),
     ...findFederationProblems(config),

@@ -51,10 +51,10 @@ function findSecondPodMembers(config: GatewayConfig): ConfigProblem[] {
 /** Actors publish through the kind `gateway.Nats`, and clients host no kinds. */
 function* findUnusablePublisher({ nats, memberships }: GatewayConfig): Iterable<ConfigProblem> {
   if (nats?.publish === undefined || memberships.some(({ role, lookup }) => role !== 'client' && lookup !== 'storage')) return;
-  yield {
-    key: 'nats.publish',
-    ...withRemedy('has no effect, because all memberships are clients', 'remove it, or set role: member in one membership'),
-  };
+  // A cluster that stores identities accepts no members.
+  const index = memberships.findIndex(({ lookup }) => lookup !== 'storage');
+  const remedy = `remove nats.publish${index < 0 ? '' : `, or set memberships[${index}].role to member`}`;
+  yield { key: 'nats.publish', ...withRemedy('has no effect, because all memberships are clients', remedy) };
 }
 
 /** Returns why the gateway can host no actors in a membership. Undefined if it can. */

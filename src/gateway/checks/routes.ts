@@ -8,7 +8,6 @@ import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { BodyTemplate } from '../routes/body-template.ts';
 import { Template } from '../routes/template.ts';
 import { unknownMembership } from './memberships.ts';
-import { isLoop } from './topic-loop.ts';
 
 const TARGETS = ['kind', 'topic', 'actor'] as const;
 /** Keys that each target supports. */
@@ -30,7 +29,7 @@ export function findRouteProblems(config: GatewayConfig): ConfigProblem[] {
   return inEach('routes', routes, (route, index) => {
     const pattern = patterns[index];
     const problems = [...problemsOf(route, config)];
-    if (route.from === 'topic') problems.push(...topicSourceProblems(route, routes));
+    if (route.from === 'topic') problems.push(...topicSourceProblems(route));
     else if (pattern instanceof SubjectPattern) {
       problems.push(...templateProblems(route, pattern), ...subjectProblems(pattern, nats?.prefix));
       const earlier = patterns.findIndex((other, place) => place < index && other instanceof SubjectPattern && other.overlaps(pattern));
@@ -84,17 +83,13 @@ function* problemsOf(route: RouteConfig, { nats, memberships, limits }: GatewayC
 }
 
 /** Finds errors in a route from a topic to a subject. */
-function* topicSourceProblems(route: RouteConfig, routes: readonly RouteConfig[]): Iterable<ConfigProblem> {
+function* topicSourceProblems(route: RouteConfig): Iterable<ConfigProblem> {
   const { subject = '', topic = '' } = route;
   const pattern = tryParse(() => SubjectPattern.parse(subject));
   if (pattern instanceof Error) yield { key: 'subject', message: pattern.message };
   else if (pattern.wildcards > 0)
     yield { key: 'subject', message: `${subject} has wildcards: messages from a topic need a single subject` };
-  else {
-    yield* systemSubjectProblems(pattern);
-    if (isLoop(route, routes))
-      yield { key: 'subject', message: `${subject} leads back to the topic ${topic}: messages would loop endlessly` };
-  }
+  else yield* systemSubjectProblems(pattern);
   if (tryParse(() => Template.parse(topic).constant) !== topic) {
     yield { key: 'topic', message: `${topic} must not be a template if messages come from the topic` };
   }

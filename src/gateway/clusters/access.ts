@@ -3,23 +3,15 @@ import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import type { AnyCall } from '../api/cluster-client.ts';
 import type { Resolved } from '../api/clusters.ts';
+import { AccessRule, type Answer, anyOf, type CalledKind } from '../config/access-rule.ts';
 import type { AccessConfig } from '../config/index.ts';
 import type { HttpAccess, HttpTarget } from '../http-api/index.ts';
-import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { AmbiguousKind, type KindCatalog } from './kind-catalog.ts';
 
-/** Undefined: not known at the moment. */
-type Answer = boolean | undefined;
-
-interface Rule {
-  readonly door: AccessConfig['door'];
-  readonly subject: SubjectPattern | undefined;
+interface Entry {
+  readonly rule: AccessRule;
   /** SHA-256 of the token. */
   readonly token: Buffer | undefined;
-  readonly kinds: readonly string[] | undefined;
-  readonly methods: readonly string[] | undefined;
-  /** In lower case. */
-  readonly headers: readonly string[];
 }
 
 /** The headers that every caller can pass to an actor, and those that gateways add. Only calls from other gateways have further ones. */
@@ -30,19 +22,12 @@ const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-k
  * that match a rule are allowed.
  */
 export class Access implements HttpAccess {
-  readonly #rules: readonly Rule[];
+  readonly #rules: readonly Entry[];
   readonly #catalog: Pick<KindCatalog, 'ruleMeans'>;
 
   constructor(rules: readonly AccessConfig[], catalog: Pick<KindCatalog, 'ruleMeans'>) {
     this.#catalog = catalog;
-    this.#rules = rules.map((rule) => ({
-      door: rule.door,
-      subject: rule.subject === undefined ? undefined : SubjectPattern.parse(rule.subject),
-      token: rule.token === undefined ? undefined : digest(rule.token.reveal()),
-      kinds: rule.kinds,
-      methods: rule.allow,
-      headers: rule.headers?.map((name) => name.toLowerCase()) ?? [],
-    }));
+    this.#rules = rules.map((rule) => ({ rule: new AccessRule(rule), token: rule.token && digest(rule.token.reveal()) }));
   }
 
   /** Whether there are any rules. */
@@ -54,14 +39,8 @@ export class Access implements HttpAccess {
   admitNats(subject: string, call: AnyCall, resolved: Resolved): void {
     if (!this.restricts) return;
     const headers = Object.keys(call.headers).filter((name) => !COMMON_HEADER.test(name));
-    const allowed = this.#anyRule(
-      (rule) =>
-        rule.door === 'nats' &&
-        (rule.subject?.matches(subject) ?? true) &&
-        headers.every((name) => rule.headers.includes(name.toLowerCase())) &&
-        this.#allowsCall(rule, call, resolved),
-    );
-    if (allowed) return;
+    const called = 'kind' in call ? this.#called(call.kind, call.method, resolved) : undefined;
+    if (this.#anyRule(({ rule }) => rule.allowsNats(subject, headers, called))) return;
     const detail = headers.length === 0 ? '' : ` with the headers ${excerpt(headers.join(', '))} (access[].headers)`;
     throw new ProtogateError('DENIED', `no access rule allows ${subject}${detail}`);
   }
@@ -70,11 +49,12 @@ export class Access implements HttpAccess {
   admitHttp(token: string | undefined, target?: HttpTarget): void {
     if (!this.restricts) return;
     const tokenDigest = token === undefined ? undefined : digest(token);
+    const called = typeof target === 'object' ? this.#called(target.kind, target.method, target.resolved) : undefined;
     const allowed = this.#anyRule(
-      (rule) =>
+      ({ rule, token: wanted }) =>
         rule.door === 'http' &&
-        (rule.token === undefined || (tokenDigest !== undefined && timingSafeEqual(rule.token, tokenDigest))) &&
-        this.#allowsHttp(rule, target),
+        (wanted === undefined || (tokenDigest !== undefined && timingSafeEqual(wanted, tokenDigest))) &&
+        (target === undefined || rule.allows(called)),
     );
     if (allowed) return;
     const whose = token === undefined ? 'without a bearer token' : 'with this bearer token';
@@ -86,7 +66,7 @@ export class Access implements HttpAccess {
     throw new ProtogateError('DENIED', `no access rule allows ${what} ${whose}`);
   }
 
-  #anyRule(allows: (rule: Rule) => Answer): boolean {
+  #anyRule(allows: (entry: Entry) => Answer): boolean {
     const answer = anyOf(this.#rules, allows);
     if (answer !== undefined) return answer;
     throw new AmbiguousKind(
@@ -95,34 +75,9 @@ export class Access implements HttpAccess {
     );
   }
 
-  #allowsHttp(rule: Rule, target: HttpTarget | undefined): Answer {
-    if (target === undefined) return true;
-    if (typeof target === 'string') return rule.kinds === undefined && rule.methods === undefined;
-    return (
-      (target.method === undefined || (rule.methods?.includes(target.method) ?? true)) &&
-      this.#allowsKind(rule, target.kind, target.resolved)
-    );
+  #called(kind: string, method: string | undefined, resolved: Resolved): CalledKind {
+    return { method, is: (name) => this.#catalog.ruleMeans(name, kind, resolved) };
   }
-
-  #allowsCall(rule: Rule, call: AnyCall, resolved: Resolved): Answer {
-    // Actors that are not virtual, and topics, have no kind, so a rule for certain kinds or methods does not allow them.
-    if (!('kind' in call)) return rule.kinds === undefined && rule.methods === undefined;
-    return (rule.methods?.includes(call.method) ?? true) && this.#allowsKind(rule, call.kind, resolved);
-  }
-
-  #allowsKind({ kinds }: Rule, called: string, resolved: Resolved): Answer {
-    return kinds === undefined || anyOf(kinds, (kind) => this.#catalog.ruleMeans(kind, called, resolved));
-  }
-}
-
-function anyOf<T>(items: readonly T[], answerOf: (item: T) => Answer): Answer {
-  let result: Answer = false;
-  for (const item of items) {
-    const answer = answerOf(item);
-    if (answer) return true;
-    if (answer === undefined) result = undefined;
-  }
-  return result;
 }
 
 /** `timingSafeEqual` needs values of equal length. */

@@ -366,7 +366,7 @@ const access = z.strictObject({
   allow: z.array(text()).min(1, { error: 'is empty' }).describe('Allowed methods; default: all').exactOptional(),
   headers: z
     .array(text())
-    .describe('Additional headers that other gateways can pass to actors over NATS; X-… and trace headers are always allowed')
+    .describe('Additional headers that other gateways can pass to actors over NATS; * = any; X-… and trace headers are always allowed')
     .exactOptional(),
   token: secretText(readToken).describe('Bearer token that HTTP requests must have; default: none').exactOptional(),
 });

@@ -1,4 +1,6 @@
+import { prefixed } from '../../common/problem.ts';
 import { VERSION } from '../../common/version.ts';
+import { findDoubts } from '../checks/doubts.ts';
 import { findSchemaConflicts } from '../checks/schemas.ts';
 import { ConfigError, formatProblem } from '../config/index.ts';
 import type { Check, DoctorReport, Finding } from './check.ts';
@@ -16,6 +18,12 @@ export const configChecks: readonly Check[] = [
       ...schemas.current.ignored.map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const),
     ],
   },
+  {
+    code: 'PG002',
+    group: 'config',
+    title: 'the sections of the configuration fit together',
+    run: ({ config }) => findDoubts(config).map((doubt) => ({ ...problemIn(prefixed(`${doubt.key}: `, doubt)), status: 'warning' })),
+  },
 ];
 
 /** The report about a configuration that cannot be used, so that there is nothing else to check. */
@@ -27,7 +35,7 @@ export function configReport(error: ConfigError): DoctorReport {
 function describeProblems({ problems }: ConfigError): readonly Finding[] {
   return problems.map((problem) => ({
     status: 'error',
-    title: formatProblem(problem),
-    remedy: `correct ${problem.key || 'the file'}; docs/CONFIGURATION.md describes all keys`,
+    title: formatProblem({ ...problem, message: problem.summary ?? problem.message }),
+    remedy: problem.remedy ?? `correct ${problem.key || 'the file'}; docs/CONFIGURATION.md describes all keys`,
   }));
 }

@@ -1,3 +1,4 @@
+import { protectHttp } from '../config/access-rule.ts';
 import { formatHostPort } from '../config/index.ts';
 import { isLoopback } from './address.ts';
 import type { Check, Finding, Subject } from './check.ts';
@@ -6,18 +7,17 @@ export const httpChecks: readonly Check[] = [
   { code: 'PG601', group: 'http', title: 'strangers cannot use the HTTP API', run: examineHttp },
 ];
 
-function examineHttp({ config: { http, access, memberships } }: Subject): readonly Finding[] {
+function examineHttp({ config }: Subject): readonly Finding[] {
+  const { http, access } = config;
   if (http === undefined || isLoopback(http.listen.host)) return [];
   const address = formatHostPort(http.listen);
-  // The probes of a pod cannot connect to 127.0.0.1.
-  const isInPod = memberships.some(({ provider }) => 'kubernetes' in provider);
   if (access.length === 0)
     return [
       {
         status: 'warning',
         title: `every program that can reach ${address} can call every actor`,
         detail: 'the configuration contains no access rules',
-        remedy: `add \`access\` rules with a token${isInPod ? '' : ', or listen on 127.0.0.1 (http.listen)'}`,
+        remedy: protectHttp(config),
       },
     ];
   // Rules without a token need no protection, and a proxy in front of the gateway can have the certificate.

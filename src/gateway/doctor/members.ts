@@ -204,7 +204,7 @@ async function checkLookups({ membership, config, contacts, signal }: Members): 
   const [theirs] = lookups.keys();
   if (theirs === undefined || config.lookup === undefined || config.lookup === theirs) return [];
   const title = `the members use the identity lookup ${theirs}, not ${config.lookup}`;
-  return [{ status: 'error', title, detail, remedy: `remove memberships[].lookup, or set it to ${theirs}` }];
+  return [{ status: 'error', title, detail, remedy: 'remove memberships[].lookup: the gateway then uses the lookup of the members' }];
 }
 
 /** Finds Go members with different wire forms in one cluster. */

@@ -10,7 +10,7 @@ import { send, sendJson } from './response.ts';
 import { TapStream } from './tap-stream.ts';
 import { queryOf } from './target.ts';
 
-type DashboardOptions = Pick<HttpApiOptions, 'access' | 'metrics' | 'state'>;
+type DashboardOptions = Pick<HttpApiOptions, 'access' | 'metrics' | 'remedyIfOpen' | 'state'>;
 
 /** The dashboard: a page without data, the state of the gateway that the page shows (docs/dashboard.md), and the calls as they end. */
 export class Dashboard {
@@ -83,11 +83,10 @@ export class Dashboard {
 
   /** The state contains the configuration. So other machines need a token. @throws ProtogateError DENIED */
   #admit({ headers }: IncomingMessage): void {
-    const { access } = this.#options;
+    const { access, remedyIfOpen: remedy } = this.#options;
     access.admitHttp(bearerToken(headers), 'the whole gateway');
     const address = this.#address();
     if (access.restricts || /^(127\.|\[::1\])/.test(address)) return;
-    const remedy = 'add a rule with `door: http` and a `token` to access, or set http.listen to 127.0.0.1';
-    throw new ProtogateError('DENIED', `everybody who can reach ${address} could read the state of this gateway: ${remedy}`);
+    throw new ProtogateError('DENIED', `everybody who can reach ${address} could read the state of this gateway`, { remedy });
   }
 }

@@ -50,6 +50,8 @@ export interface HttpApiOptions extends ServerOptions {
   /** Maximum total size of the requests in flight, in bytes. */
   readonly maxInFlightBytes: number;
   readonly access: HttpAccess;
+  /** What to do if other machines can reach the address, and there are no rules. @default no advice */
+  readonly remedyIfOpen?: string;
   /** Schedules the work on large bodies. */
   readonly turns: Turns;
   /** Returns undefined until NATS is connected. Absent without a NATS API. */

@@ -296,7 +296,7 @@ describe('config check with schemas', () => {
 
   it('rejects methods of access rules that the schemas do not define', async () => {
     const rule = (keys: string) =>
-      check(`subject: a, kind: Counter, identity: x, method: Increment }\naccess:\n  - { door: http, ${keys}`, '', 9);
+      check(`subject: a, kind: Counter, identity: x, method: Increment }\naccess:\n  - { door: http, ${keys}`, '  - { door: nats }\n', 9);
     assert.deepEqual(await rule('kinds: [Counter], allow: [Reset, Incremnt, Get]'), [
       2,
       'access[0].allow: Incremnt is not a method of Counter; did you mean Increment?',

@@ -216,7 +216,10 @@ export const CONSUL_FAULTS: readonly Fault[] = [
     build: async (system) => {
       const cluster = system.name();
       await system.member(cluster, ['Hello']);
-      return system.config([system.membership('ordres')], { access: [{ door: 'http', kinds: ['Hello'] }] });
+      return system.config([system.membership('ordres')], {
+        http: { listen: '127.0.0.1:0' },
+        access: [{ door: 'http', kinds: ['Hello'] }],
+      });
     },
   },
   {

@@ -94,6 +94,7 @@ describe('the dashboard', () => {
       const dashboard = new Dashboard(
         {
           access: new Access(rules, clusters),
+          remedyIfOpen: 'add rules',
           metrics: new CallMetrics(new Registry()),
           state: () => Promise.reject(new Error('read')),
         },
@@ -101,7 +102,7 @@ describe('the dashboard', () => {
       );
       return dashboard.findState('state')!.handler({ request: { headers: {} } } as Exchange);
     };
-    await assert.rejects(read('0.0.0.0:8080', []), { code: 'DENIED', message: /0\.0\.0\.0:8080.*`door: http`.*http\.listen/ });
+    await assert.rejects(read('0.0.0.0:8080', []), { code: 'DENIED', message: /0\.0\.0\.0:8080.*: add rules$/ });
     await assert.rejects(read('0.0.0.0:8080', [{ door: 'http' }]), /read/);
     await assert.rejects(read('127.0.0.1:8080', []), /read/);
     await assert.rejects(read('[::1]:8080', []), /read/);
