@@ -79,6 +79,12 @@ for (const kind of GO_PEERS) {
       const [, { text }] = await Promise.all([call(csharp, 'Slow', 'SleepRequest', { millis: 1 }), slow.reply()]);
       assert.equal(text, '{"millis":1}');
     });
+
+    it('read an error reply that has the header of a call that was not applied', async () => {
+      await slow.stop();
+      for (const peer of [csharp, go])
+        assert.match(JSON.stringify(await call(peer, 'Slow', 'SleepRequest')), /GrainErrorResponse.*UNREACHABLE: .* has no subscriber/);
+    });
   });
 }
 

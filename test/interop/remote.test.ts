@@ -56,7 +56,9 @@ for (const { kind, form, traits } of peers) {
     });
 
     it('we get DEAD_LETTER for a missing actor', async () => {
-      await assert.rejects(node.system.root.requestAsync(new PID(address, 'nobody-here'), hello('x')), { code: 'DEAD_LETTER' });
+      // Dead letters of Go with form P do not name their target.
+      const error = { code: 'DEAD_LETTER', outcome: form === 'P' ? 'unknown' : 'not-applied' };
+      await assert.rejects(node.system.root.requestAsync(new PID(address, 'nobody-here'), hello('x')), error);
     });
 
     it('the node gets a dead letter for a missing actor', async () => {

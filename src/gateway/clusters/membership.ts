@@ -226,7 +226,7 @@ export class Membership {
       if (!isLost) return resent;
       const loss = `the gateway left ${this.clusterName} before the reply`;
       return resent.then(
-        (reply) => replyAfterLoss(loss, reply, this.dialect.grain),
+        (reply) => replyAfterLoss(loss, reply, this.dialect.grain, `${kind}/${identity}`),
         (thrown: unknown) => Promise.reject(thrown instanceof ProtogateError ? errorAfterLoss(loss, thrown) : thrown),
       );
     });

@@ -197,6 +197,7 @@ async function changeState(identity: string): Promise<void> {
 
 describe('the outcome of a call', () => {
   before(async () => {
+    await (await rig.nats.jetstreamManager()).streams.add({ name: 'CALLS', subjects: ['stored.*'] });
     const route = (prefix: string) => ({ subject: `${prefix}.*.*.*`, kind: '$1', identity: '$2', method: '$3', membership: 'home' });
     [gateway] = await Promise.all([
       rig.gateway({
@@ -204,6 +205,7 @@ describe('the outcome of a call', () => {
         nats: {},
         memberships: [rig.membership('home', { dialect: 'csharp' }), rig.membership('far'), rig.membership('once')],
         routes: [route('routed'), { ...route('once'), resend: false }],
+        streams: [{ stream: 'CALLS', durable: 'd', filter: 'stored.*', route: { kind: 'Counter', identity: '$1', method: 'Current' } }],
         programs: [{ kind: 'Counter', in: 'home', state: { bucket: 'STATES' } }],
         federation: KINDS.flatMap((kind) => [
           { kind, from: 'home', to: ['far'] },
@@ -263,6 +265,18 @@ describe('the outcome of a call', () => {
       request.respond('{"state":2}');
     };
     onlyResentSucceed(await withProgram(conflictOnce, () => callAll('conflict', 'Counter')));
+  });
+
+  it('of a stream is not changed by the header Grain-Resend', async () => {
+    const sent: unknown[] = [];
+    const handle = (request: Msg) => {
+      sent.push(request.headers?.has('Grain-Resend'));
+      request.respond('{}');
+    };
+    await withProgram(handle, async () => {
+      await rig.nats.jetstream().publish('stored.a', '{}', { headers: natsHeaders({ 'Grain-Resend': 'false' }) });
+      await eventually(() => assert.deepEqual(sent, [false]));
+    });
   });
 
   it('stays unknown if the program has no subscriber for the second attempt', async () => {

@@ -242,6 +242,7 @@ describe('config check of streams', () => {
     assert.match(await one('filter: a..b'), /^streams\[0\]\.filter: .* empty token/);
     assert.match(await one('filter: a'), /^streams\[0\]\.route\.identity: \$1 has no value: a has 0 wildcards/);
     assert.match(await one(`route: { ${ok}, rate: 5 }`), /^streams\[0\]\.route\.rate: is not supported in a stream/);
+    assert.match(await one(`route: { ${ok}, resend: false }`), /^streams\[0\]\.route\.resend: is not supported in a stream/);
     assert.match(await one(`route: { ${ok}, errorReplies: false }`), /^streams\[0\]\.route\.errorReplies: is not supported in a stream/);
     assert.match(
       await one(`route: { ${ok}, subject: b.* }`),

@@ -45,11 +45,11 @@ export function errorAfterLoss(loss: string, error: ProtogateError): ProtogateEr
  * Like `errorAfterLoss`, for the reply. The earlier attempt itself can cause an error such as STATE_CONFLICT. Errors of the application stay.
  * @throws UNREACHABLE if the reply is an error with a code of protogate; WIRE_MALFORMED
  */
-export function replyAfterLoss(loss: string, reply: unknown, grain: Dialect['grain']): unknown {
+export function replyAfterLoss(loss: string, reply: unknown, grain: Dialect['grain'], actor: string): unknown {
   if (!(reply instanceof EncodedMessage) || reply.typeName !== grain.errorTypeName) return reply;
   const read = grain.readReply(reply.typeName, reply.data);
   if (!('error' in read) || !isErrorCode(read.error.reason)) return new EncodedMessage(reply.typeName, reply.data, reply.serializerId);
   const { reason, message } = read.error;
   const code = reason === 'TIMEOUT' ? reason : 'UNREACHABLE';
-  throw errorAfterLoss(loss, new ProtogateError(code, 'the call was sent again and failed', { cause: new Error(message) }));
+  throw errorAfterLoss(loss, new ProtogateError(code, `the call of ${actor} was sent again and failed`, { cause: new Error(message) }));
 }

@@ -164,7 +164,7 @@ class ClusterRequest implements PendingReply {
     const { grain } = this.#requests;
     const reply = messageOf(messageOrEnvelope);
     if (!(reply instanceof EncodedMessage) || reply.typeName !== grain.errorTypeName) return reply;
-    if (this.loss !== undefined) return replyAfterLoss(this.loss, reply, grain);
+    if (this.loss !== undefined) return replyAfterLoss(this.loss, reply, grain, `${this.kind}/${this.identity}`);
     // Always a new object: an actor in this process can reply with the RefusalReply of its own call.
     const Reply = isRefusalOf(this.target!, messageOrEnvelope) ? RefusalReply : EncodedMessage;
     return new Reply(reply.typeName, reply.data, reply.serializerId);

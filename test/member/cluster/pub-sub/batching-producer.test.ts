@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { notApplied, ProtogateError } from '../../../../src/common/errors.ts';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../../../src/member/actor/index.ts';
 import { Cluster } from '../../../../src/member/cluster/index.ts';
+import { BatchingProducer } from '../../../../src/member/cluster/pub-sub/batching-producer.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
 
 const numbered = (i: number, bytes = 4) => {
@@ -108,8 +110,17 @@ describe('a batching producer', () => {
     await eventually(() => tried === 1);
     await producer.close();
     for (const each of await outcomes) assert.equal((each as PromiseRejectedResult).reason.code, 'STOPPED');
-    await assert.rejects(producer.produce(numbered(2)), { code: 'STOPPED' });
+    await assert.rejects(producer.produce(numbered(2)), { code: 'STOPPED', outcome: 'not-applied' });
     await producer.close();
+  });
+
+  it('keeps the outcome unknown if a retry is refused', async () => {
+    const errors = [notApplied(new ProtogateError('SHED', 'full')), new ProtogateError('TIMEOUT', 'no reply')];
+    const producer = new BatchingProducer(
+      { topic: 't', encode: () => numbered(0), initialize: async () => {}, publish: () => Promise.reject(errors.pop()) },
+      { onError: (_, attempt) => (attempt === 1 ? { retryAfterMs: 1 } : 'failBatchAndStop') },
+    );
+    await assert.rejects(producer.produce(0), { code: 'UNREACHABLE', outcome: 'unknown' });
   });
 
   it('stops if `onError` throws', async (t) => {
