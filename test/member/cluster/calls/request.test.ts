@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { silentLogger } from '../../../../src/common/logger.ts';
 import { eventually, ManualClock } from '../../../../src/kit/testkit/index.ts';
 import { ActorSystem, type PID, Props } from '../../../../src/member/actor/index.ts';
+import { asRefusal, RefusalReply } from '../../../../src/member/cluster/calls/outcome.ts';
 import { PidCache } from '../../../../src/member/cluster/calls/pid-cache.ts';
 import { ClusterRequests } from '../../../../src/member/cluster/calls/request.ts';
 import { MemberList } from '../../../../src/member/cluster/members/member-list.ts';
@@ -139,6 +140,19 @@ describe('a cluster request', () => {
     owner.answer = { status: 'OK', pid: actor.pid };
     await assert.rejects(requests.request('Roger', 'Person', 'hi', { timeoutMs: 0 }), { code: 'UNREACHABLE' });
     assert.deepEqual(actor.got, []);
+  });
+
+  it('takes a refusal only from the activation that it has asked', async (t) => {
+    const { system, owner, requests, spawn } = setUp(t);
+    const error = dialect.grain.errorReply({ reason: 'SHED', message: 'full', metadata: {} });
+    const inner = spawn((sender) => system.root.send(sender, asRefusal(error, inner.pid)));
+    owner.answer = { status: 'OK', pid: inner.pid };
+    const refusal = await requests.request('inner', 'Person', 'hi');
+    assert.ok(refusal instanceof RefusalReply);
+    for (const [identity, reply] of Object.entries({ object: refusal, header: asRefusal(error, inner.pid) })) {
+      owner.answer = { status: 'OK', pid: spawn((sender) => system.root.send(sender, reply)).pid };
+      assert.ok(!((await requests.request(identity, 'Person', 'hi')) instanceof RefusalReply), identity);
+    }
   });
 
   it('is sent again when its member is lost, unless `resend` is false', async (t) => {

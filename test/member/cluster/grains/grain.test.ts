@@ -376,6 +376,7 @@ for (const name of ['csharp', 'go'] as const satisfies readonly DialectName[]) {
       assert.deepEqual(
         { ...notFound },
         {
+          outcome: 'unknown',
           name: 'GrainError',
           code: 'GRAIN_FAILED',
           retryable: false,
