@@ -32,7 +32,7 @@ const LOOKUPS_TO_ASK = ['partition-identity', 'spawn'];
  */
 export function usePlacements({ kind, name }, state) {
   const [placements, setPlacements] = useState(/** @type {readonly Placement[]} */ ([]));
-  const kinds = state?.kinds.filter((each) => kind === '' || each.kind === kind) ?? [];
+  const kinds = state?.kinds.filter((each) => (kind === '' ? each.members.length > 0 : each.kind === kind)) ?? [];
   useEffect(() => {
     setPlacements([]);
     if (!state || name === '') return;

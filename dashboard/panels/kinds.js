@@ -1,6 +1,6 @@
 import { formatCount, formatErrors, formatRate, formatShare, formatTime } from '../format.js';
 import { Filter } from '../parts/filter.js';
-import { Obstacle } from '../parts/problems.js';
+import { Obstacle, outagesOf } from '../parts/problems.js';
 import { Table } from '../parts/table.js';
 import { html, useState } from '../preact.js';
 import { kindsByCalls, sum, summarize } from '../totals.js';
@@ -23,13 +23,17 @@ export function Kinds({ state, history, setActor }) {
   const found = kindsByCalls(state).filter(({ kind, membership }) => `${kind} ${membership}`.toLowerCase().includes(text.toLowerCase()));
   const rows = found.map((kind) => {
     const own = calls.filter((call) => call.kind === kind.kind && call.to === kind.membership);
-    return { ...kind, recent: summarize(own, seconds, state.durationBoundsMs) };
+    const names = [kind.kind, kind.service, kind.service?.split('.').at(-1)];
+    const program = outagesOf(state, 'program').find(({ name, membership }) => membership === kind.membership && names.includes(name));
+    return { ...kind, outage: kind.outage ?? program?.detail, recent: summarize(own, seconds, state.durationBoundsMs) };
   });
+  rows.sort((a, b) => Number(!a.outage) - Number(!b.outage));
   /** @typedef {(typeof rows)[number]} Row */
   const columns = [
     {
       title: 'Kind',
-      cell: (/** @type {Row} */ { kind, service }) => html`<a href="#find" onClick=${() => setActor({ kind, name: '' })}>${kind}</a>
+      cell: (/** @type {Row} */ { kind, service, outage }) => html`<a href="#find" onClick=${() => setActor({ kind, name: '' })}>${kind}</a>
+        ${outage && html`<small class="problem">${outage}</small>`}
         ${service === undefined && html`<small>no schema: add its .proto file to <code>schemas</code> to call it with JSON</small>`}
         ${service !== undefined && service !== kind && html`<small>${service}</small>`}`,
     },
@@ -62,7 +66,8 @@ export function Kinds({ state, history, setActor }) {
       <p class="hint">calls through this gateway in the last minute</p>
     </header>
     ${rows.length === 0 && html`<p class="empty">No kind matches.</p>`}
-    <${Table} label="Kinds" columns=${columns} rows=${rows} keyOf=${(/** @type {Row} */ row) => `${row.membership} ${row.kind}`} />
+    <${Table} label="Kinds" columns=${columns} rows=${rows} keyOf=${(/** @type {Row} */ row) => `${row.membership} ${row.kind}`}
+      classOf=${(/** @type {Row} */ { outage }) => (outage ? 'down' : '')} />
   </section>`;
 }
 

@@ -26,7 +26,7 @@ function Membership({ membership, state }) {
   const { name, dialect, cluster, role, ready, detail, members } = membership;
   const addressOf = new Map(members.map((member) => [member.id, member.address]));
   // Members also list kinds of Proto.Actor itself.
-  const known = new Set(state.kinds.filter((kind) => kind.membership === name).map(({ kind }) => kind));
+  const known = new Set(state.kinds.filter((kind) => kind.membership === name && kind.members.length > 0).map(({ kind }) => kind));
   const sorted = byAddress(members);
   const fine = sorted.filter((member) => statusOf(member) === 'fine');
   const others = sorted.filter((member) => statusOf(member) !== 'fine');

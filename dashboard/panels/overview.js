@@ -2,7 +2,7 @@ import { formatCount, formatErrors, formatRate, formatShare, formatTime, plural 
 import { Clusters } from '../parts/clusters.js';
 import { CallFlow } from '../parts/flow.js';
 import { callName } from '../parts/names.js';
-import { problemsOf } from '../parts/problems.js';
+import { outagesOf, problemsOf } from '../parts/problems.js';
 import { Sparkline } from '../parts/sparkline.js';
 import { html } from '../preact.js';
 import { groupBy, summarize } from '../totals.js';
@@ -33,11 +33,13 @@ export function Overview(props) {
 /** What an operator should look at first. Empty if everything is fine. @param {{ state: GatewayState }} props */
 function Attention({ state }) {
   const { draining, nats } = state.readiness;
-  const findings = problemsOf(state);
+  // PG404 repeats the outages, but it can be half a minute old.
+  const findings = problemsOf(state).filter(({ code }) => code !== 'PG404');
   const outages = [
     draining && 'The gateway is shutting down.',
     ...state.memberships.filter(({ ready }) => !ready).map(({ name, detail }) => `${name}: ${detail}`),
     nats && !nats.ready && `NATS: ${nats.detail}`,
+    ...outagesOf(state).map(({ type, name, detail }) => !nats?.detail.includes(detail) && `${type} ${name}: ${detail}`),
   ].filter(Boolean);
   if (outages.length + findings.length === 0) return null;
   const isWarning = outages.length === 0 && findings[0]?.status === 'warning';

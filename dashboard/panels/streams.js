@@ -1,5 +1,6 @@
 import { formatCount } from '../format.js';
 import { DeadLetters } from '../parts/dead-letters.js';
+import { outagesOf } from '../parts/problems.js';
 import { Table } from '../parts/table.js';
 import { html } from '../preact.js';
 
@@ -17,10 +18,13 @@ export function Streams({ state }) {
     return html`<p class="card empty">There are no streams. Set <code>streams</code> to call an actor for each message of a JetStream stream.</p>`;
   }
   const count = (/** @type {number | undefined} */ number) => (number === undefined ? 'not known' : formatCount(number));
+  const outageOf = (/** @type {StreamState} */ { stream, durable }) =>
+    outagesOf(state, 'stream').find(({ name }) => name === `${stream}/${durable}`)?.detail;
   const columns = [
     {
       title: 'Stream',
-      cell: (/** @type {StreamState} */ { stream, durable }) => html`<code>${stream}</code><small>consumer ${durable}</small>`,
+      cell: (/** @type {StreamState} */ row) => html`<code>${row.stream}</code><small>consumer ${row.durable}</small>
+        ${outageOf(row) && html`<small class="problem">${outageOf(row)}</small>`}`,
     },
     { title: 'Pending', isNumber: true, cell: (/** @type {StreamState} */ { pending }) => count(pending) },
     { title: 'In progress', isNumber: true, cell: (/** @type {StreamState} */ { unacknowledged }) => count(unacknowledged) },
@@ -38,7 +42,8 @@ export function Streams({ state }) {
   return html`
     <section class="card">
       <header><h2>Consumers</h2><p class="hint">acknowledged, redelivered and dead letters since the gateway started</p></header>
-      <${Table} label="Streams" columns=${columns} rows=${state.streams} keyOf=${(/** @type {StreamState} */ row) => `${row.stream} ${row.durable}`} />
+      <${Table} label="Streams" columns=${columns} rows=${state.streams} keyOf=${(/** @type {StreamState} */ row) => `${row.stream} ${row.durable}`}
+        classOf=${(/** @type {StreamState} */ row) => (outageOf(row) ? 'down' : '')} />
     </section>
     <${DeadLetters} total=${state.deadLetters} />`;
 }

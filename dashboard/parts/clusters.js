@@ -17,7 +17,7 @@ const MAX_LARGE = 3;
  * @param {{ state: GatewayState, actor: Actor, setActor: (actor: Actor) => void, placements: readonly Placement[], isSearched: boolean }} props
  */
 export function Clusters({ state, actor, setActor, placements, isSearched }) {
-  const kinds = [...new Set(state.kinds.map(({ kind }) => kind))].sort();
+  const kinds = [...new Set(state.kinds.flatMap(({ kind, members }) => (members.length > 0 ? kind : [])))].sort();
   const isCompact = state.memberships.length > MAX_LARGE;
   return html`<section class="card" aria-labelledby="clusters">
     <header>

@@ -12,6 +12,11 @@ export function problemsOf({ findings }) {
   return byStatus(findings?.checks ?? []).filter(({ status }) => status === 'error' || status === 'warning');
 }
 
+/** The kinds, stores, programs and streams that are not available. @param {GatewayState} state @param {string} [only] one type */
+export function outagesOf({ readiness: { dependencies = [] } }, only) {
+  return dependencies.filter(({ type, ready }) => !ready && type === (only ?? type));
+}
+
 /** @param {readonly CheckResult[]} checks */
 export function byStatus(checks) {
   return [...checks].sort((a, b) => ORDER.indexOf(a.status) - ORDER.indexOf(b.status));

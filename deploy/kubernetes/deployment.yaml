@@ -40,8 +40,9 @@ spec:
             - { name: csharp, containerPort: 8090 }
             - { name: go, containerPort: 8091 }
           # The pod becomes ready, and a rolling update continues, when the gateway has joined all its clusters and NATS.
+          # Not /readyz?all: it also fails while the application is down, and Kubernetes would restart the gateway.
           startupProbe:
-            httpGet: { path: "/readyz?all", port: http }
+            httpGet: { path: "/readyz?started", port: http }
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 600

@@ -27,6 +27,57 @@ groups:
           summary: "{{ $labels.part }} is not ready on {{ $labels.instance }}"
           description: A part of the gateway does not work, or a kind is not offered. /readyz has the reason.
 
+      - alert: ProtogateKindUnavailable
+        expr: protogate_dependency_ready{type="kind"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot call the kind {{ $labels.name }}"
+          description: The configuration names this kind. No member hosts it, its members do not reply, or its store fails. /readyz has the reason.
+
+      - alert: ProtogateStoreUnavailable
+        expr: protogate_dependency_ready{type="store"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the store {{ $labels.name }}"
+          description: Actors cannot load or save their state. /readyz has the reason.
+
+      - alert: ProtogateProgramNotSubscribed
+        expr: protogate_dependency_ready{type="program"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The program {{ $labels.name }} has no subscriber"
+          description: The requests of {{ $labels.instance }} reach nobody. Start the program, and check its subject.
+
+      - alert: ProtogateStreamStalled
+        expr: protogate_dependency_ready{type="stream"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The stream {{ $labels.name }} makes no progress"
+          description: Its messages wait, or {{ $labels.instance }} cannot read it. /readyz and the log have the reason.
+
+      - alert: ProtogateErrorRate
+        # Errors of the caller do not count. Remove GRAIN_FAILED if your actors often reject calls on purpose.
+        expr: |
+          (sum by (kind) (increase(protogate_request_duration_seconds_count{kind!="unknown", code=~"UNREACHABLE|TIMEOUT|SHED|INTERNAL|NO_SUCH_KIND|GRAIN_FAILED"}[5m])) >= 3)
+            / sum by (kind) (increase(protogate_request_duration_seconds_count[5m])) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.kind }} fail"
+          description: The dashboard shows the error codes, and "protogate tap" shows the calls.
+
+      - alert: ProtogateSlowCalls
+        expr: histogram_quantile(0.99, sum by (kind, le) (rate(protogate_request_duration_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the calls of {{ $labels.kind }} take more than {{ $value | humanizeDuration }}"
+          description: The actors are slow or overloaded. If such times are normal for this kind, exclude it from this alert.
+
       - alert: ProtogateEvicted
         expr: increase(protogate_evictions_total[1h]) > 1
         labels: { severity: warning }

@@ -12,13 +12,13 @@ export function addKinds(program: Command, context: CliContext): void {
   asList<KindInfo>(command, context, {
     path: ['v1', 'kinds'],
     header: (isWide) => ['KIND', 'MEMBERSHIP', 'OFFERED IN', ...(isWide ? ['SERVICE'] : []), 'METHODS', 'MEMBERS'],
-    row: ({ service, methods, members, ...info }, isWide) => [
+    row: ({ service, methods, members, outage, ...info }, isWide) => [
       info.kind,
-      info.membership,
+      info.membership || '-',
       offersOf(info) || '-',
       ...(isWide ? [service ?? '-'] : []),
       methods.map(({ name }) => name).join(', ') || '-',
-      isWide ? members.join(', ') : String(members.length),
+      `${isWide ? members.join(', ') || '-' : members.length}${outage === undefined ? '' : ` (${outage})`}`,
     ],
   });
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { writeJson } from '../common/output.ts';
-import { partsOf, type ReadinessReport } from '../gateway/api/readiness.ts';
+import { outagesOf, partsOf, type ReadinessReport } from '../gateway/api/readiness.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit } from './exit.ts';
 import { askGateway } from './gateway-client.ts';
@@ -15,7 +15,7 @@ interface ReadyOptions extends ClientOptions, TableColumns {
 export function addReady(program: Command, context: CliContext): void {
   withClientOptions(program.command('ready'))
     .description('check whether the gateway can handle calls; the exit code is 0 or 1')
-    .option('--all', 'require that every part is ready')
+    .option('--all', 'require that every part is ready, and every kind, store, program and stream')
     .addOption(wideOption())
     .addOption(timeoutOption('maximum wait for the gateway').default(10_000, '10s'))
     .addHelpText('after', '\nExample:\n  $ protogate ready && echo ready')
@@ -32,12 +32,13 @@ export function addReady(program: Command, context: CliContext): void {
         const styles = parts.map(([, ready]) => (ready === 'yes' ? undefined : 'red'));
         context.stdout.write(tableFor(context, options, ['PART', 'READY', 'DETAIL'], parts, styles));
       }
-      const isReady = report.ready && (!options.all || partsOf(report).every(([, part]) => part.ready));
+      const isReady = report.ready && (!options.all || rows(report).every(([, ready]) => ready === 'yes'));
       if (!isReady) throw new Exit(EXIT.failed);
     });
 }
 
 function rows(report: ReadinessReport): string[][] {
   const parts = partsOf(report).map(([name, { ready, detail }]) => [name, ready ? 'yes' : 'no', detail]);
-  return [['gateway', report.ready ? 'yes' : 'no', report.draining ? 'draining' : ''], ...parts];
+  const outages = outagesOf(report).map(({ type, name, detail }) => [`${type} ${name}`, 'no', detail]);
+  return [['gateway', report.ready ? 'yes' : 'no', report.draining ? 'draining' : ''], ...parts, ...outages];
 }

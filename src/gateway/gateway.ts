@@ -4,7 +4,7 @@ import type { Logger } from '../common/logger.ts';
 import { RecentProblems } from '../common/recent-problems.ts';
 import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
-import { type PartStatus, RECOVERY_MS, type ReadinessReport } from './api/readiness.ts';
+import { type DependencyStatus, dependencyStatus, type PartStatus, RECOVERY_MS, type ReadinessReport } from './api/readiness.ts';
 import { Turns } from './calls/turns.ts';
 import { findDoubts } from './checks/doubts.ts';
 import { checkedAgainst } from './checks/schemas.ts';
@@ -14,6 +14,8 @@ import { KindCatalog } from './clusters/kind-catalog.ts';
 import type { SourceContext } from './clusters/kind-source.ts';
 import { KindSources } from './clusters/kind-sources.ts';
 import { Membership } from './clusters/membership.ts';
+import { namedKinds } from './clusters/named-kinds.ts';
+import { Outages } from './clusters/outages.ts';
 import { statusOf } from './clusters/status.ts';
 import { Stores } from './clusters/stores.ts';
 import { UnhostedKinds } from './clusters/unhosted-kinds.ts';
@@ -36,6 +38,7 @@ import { watchCertificates, watchMemberships, watchNats, watchParts, watchSchema
 import { NatsApi } from './nats-api/nats-api.ts';
 import { Programs } from './programs/programs.ts';
 import { LiveSchemas } from './schemas/live-schemas.ts';
+import { StreamProgress } from './streams/stream-progress.ts';
 import { ActorMetricsRegistry } from './telemetry/actor-metrics.ts';
 import { CallMetrics } from './telemetry/call-metrics.ts';
 import { withProcessMetrics } from './telemetry/metrics.ts';
@@ -82,15 +85,18 @@ class Gateway implements RunningGateway {
   readonly #catalog: KindCatalog;
   readonly #sources: KindSources;
   readonly #stores: Stores;
+  readonly #outages: Outages;
+  /** Aborted by `close`. */
+  readonly #closed = new AbortController();
   readonly #unhostedKinds: UnhostedKinds;
   readonly #access: Access;
   readonly #state: StateReader;
   #http: HttpApi | undefined;
   #nats: NatsApi | undefined;
+  #streams: readonly StreamProgress[] = [];
   /** True when each part works, or has failed once. */
   #started = false;
   #draining = false;
-  #closed = false;
   /** The checks that are running. Several callers share them. */
   #examination: Promise<DoctorReport> | undefined;
 
@@ -115,7 +121,8 @@ class Gateway implements RunningGateway {
     const stores = new Stores(logger);
     const deps = { schemas, transcoder, limits, certificates, logger, store: hosted.store, telemetry: tracing && telemetry(opentelemetry) };
     const memberships = config.memberships.map((each) => new Membership(each, { ...deps, stores, metrics: actorMetrics?.of(each.name) }));
-    const catalog = new KindCatalog(memberships, schemas);
+    const catalog = new KindCatalog(memberships, schemas, namedKinds(config));
+    const outages = new Outages(catalog, stores);
 
     // The kinds that this gateway hosts.
     const context: SourceContext = { config, catalog, stores, schemas, transcoder, turns, metrics, registry, logger };
@@ -137,14 +144,15 @@ class Gateway implements RunningGateway {
     this.#catalog = catalog;
     this.#sources = sources;
     this.#stores = stores;
+    this.#outages = outages;
 
     // What the APIs use. They are created in `start`.
-    this.clusters = new GrainCaller({ catalog, stores, schemas, transcoder, limits, turns });
+    this.clusters = new GrainCaller({ catalog, outages, schemas, transcoder, limits, turns });
     this.#access = new Access(config.access, catalog);
     this.#unhostedKinds = new UnhostedKinds(config, catalog, schemas);
     this.#state = new StateReader({
       // The dashboard shows the configuration as the user wrote it.
-      ...{ config: written, originOf, memberships, catalog, metrics },
+      ...{ config: written, originOf, memberships, catalog: this.clusters, metrics },
       status: () => this.status(),
       doctor: () => this.doctor(),
       nats: () => this.#nats,
@@ -169,6 +177,9 @@ class Gateway implements RunningGateway {
     await this.#openHttp();
     await Promise.all(this.#memberships.map((membership) => membership.listen()));
     this.#nats = this.#newNatsApi();
+    const ingestions = this.#nats?.streams.ingestions ?? [];
+    this.#streams = ingestions.map(({ config, ingestion }) => new StreamProgress(config, ingestion, this.#config.limits, this.#logger));
+    for (const stream of this.#streams) void stream.watch(this.#closed.signal);
     const nats = this.#nats?.connection;
     if (nats !== undefined) for (const source of this.#sources.all) source.connect?.(nats);
     // From here on, each part starts, fails and recovers on its own.
@@ -194,12 +205,27 @@ class Gateway implements RunningGateway {
       this.#config.nats === undefined ? undefined : (this.#nats?.status() ?? { ready: false, detail: 'not connected yet' });
     const hasMembership = this.#memberships.some(({ canCall }) => canCall);
     const hasApi = this.#config.http !== undefined || nats === undefined || nats.ready;
+    const dependencies = this.#dependencies();
     return {
       ready: this.#started && !this.#draining && hasMembership && hasApi,
       draining: this.#draining,
       memberships,
       ...(nats === undefined ? {} : { nats }),
+      ...(dependencies.length > 0 && { dependencies }),
     };
+  }
+
+  #dependencies(): readonly DependencyStatus[] {
+    const kinds = this.#catalog.configured.map((named) => {
+      const outage = this.#outages.ofNamed(named);
+      return dependencyStatus({ type: 'kind', name: named.kind, membership: named.membership }, outage && `${outage} (${named.key})`);
+    });
+    return [
+      ...kinds,
+      ...this.#stores.all.map(({ name, problem }) => dependencyStatus({ type: 'store', name }, problem)),
+      ...this.#sources.all.flatMap((source) => source.dependencies?.() ?? []),
+      ...this.#streams.map((stream) => stream.status()),
+    ];
   }
 
   /** The result of `protogate doctor`. */
@@ -211,6 +237,7 @@ class Gateway implements RunningGateway {
       certificates: this.#certificates,
       nats: this.#nats?.connection,
       logged: this.#problems.all,
+      dependencies: this.#dependencies(),
     };
     this.#examination ??= examine({ config: this.#config, ...parts, isRunning: true }).finally(() => {
       this.#examination = undefined;
@@ -232,8 +259,8 @@ class Gateway implements RunningGateway {
   }
 
   async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#closed.signal.aborted) return;
+    this.#closed.abort();
     this.clusters.stopWaiting();
     this.#stores.close();
     for (const source of this.#sources.all) source.close?.();

@@ -86,13 +86,19 @@ export function watchNats(registry: Registry, isConnected: () => boolean): void 
   });
 }
 
-/** Registers the metric of the parts of a gateway. */
+/** Registers the metrics of the parts and dependencies of a gateway. */
 export function watchParts(registry: Registry, status: () => ReadinessReport): void {
   readGauge(registry, {
     name: 'protogate_part_ready',
     help: '1 while a part of the gateway is ready: a membership or nats. /readyz has the reason.',
     labelNames: ['part'],
     read: () => partsOf(status()).map(([part, { ready }]) => [{ part }, ready ? 1 : 0]),
+  });
+  readGauge(registry, {
+    name: 'protogate_dependency_ready',
+    help: '1 while a kind, store, program or stream of the configuration is available. /readyz has the reason.',
+    labelNames: ['type', 'name', 'membership'],
+    read: () => (status().dependencies ?? []).map(({ type, name, membership = '', ready }) => [{ type, name, membership }, ready ? 1 : 0]),
   });
 }
 

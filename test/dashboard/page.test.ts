@@ -98,6 +98,30 @@ describe('the dashboard in Chromium', { skip: !CHROMIUM && 'Chromium is not inst
     await page.getByText('no member hosts a kind yet').waitFor();
   });
 
+  it('shows kinds, programs and streams that are not available as red rows, and all outages in the overview', async () => {
+    const state = stateOf();
+    const { stream, durable } = state.streams![0]!;
+    const outage = 'no member hosts the kind Bill';
+    const dependencies = [
+      { type: 'kind', name: 'Bill', membership: 'go', ready: false, detail: outage },
+      { type: 'store', name: 'host', ready: false, detail: 'the store host cannot be used' },
+      { type: 'program', name: 'Stock', membership: 'go', ready: false, detail: 'the last request found no subscriber' },
+      { type: 'stream', name: `${stream}/${durable}`, ready: false, detail: 'no progress' },
+    ] as const;
+    const kinds = [...state.kinds, { kind: 'Bill', membership: 'go', members: [], offeredIn: [], methods: [], outage }];
+    server.state = () => ({ ...state, kinds, readiness: { ...state.readiness, dependencies } });
+    await page.goto(server.url);
+    for (const { detail } of dependencies) await page.getByRole('region', { name: 'Problems' }).getByText(detail).waitFor();
+    for (const [panel, texts] of [
+      ['kinds', ['found no subscriber', outage]],
+      ['streams', ['no progress']],
+    ] as const) {
+      await page.goto(`${server.url}#${panel}`);
+      for (const text of texts) await page.locator('tr.down').getByText(text).waitFor();
+      assert.equal(await page.locator('tr.down').count(), texts.length);
+    }
+  });
+
   it('lists the kinds with the most calls first, with their names in other clusters', async () => {
     await page.setViewportSize({ width: 1024, height: 768 });
     await page.goto(`${server.url}#kinds`);

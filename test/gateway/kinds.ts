@@ -5,6 +5,7 @@ import { GrainCaller } from '../../src/gateway/clusters/grain-caller.ts';
 import { KindCatalog } from '../../src/gateway/clusters/kind-catalog.ts';
 import { KindDirectory } from '../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../src/gateway/clusters/membership.ts';
+import { Outages } from '../../src/gateway/clusters/outages.ts';
 import { Stores } from '../../src/gateway/clusters/stores.ts';
 import type { LimitsConfig } from '../../src/gateway/config/index.ts';
 import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
@@ -20,7 +21,7 @@ export function hosting(name: string, kinds: readonly string[], joined = true) {
     kinds: new KindDirectory(new ClusterTopology(0n, [{ id: name, host: 'h', port: 1, kinds }], [], [])),
     whyNotJoined: 'not a member yet',
     sources: { all: [] as object[] },
-    cluster: { joined, known: () => undefined, ownerOf: () => undefined },
+    cluster: { joined, silentMembers: [], known: () => undefined, ownerOf: () => undefined },
   };
 }
 
@@ -43,9 +44,10 @@ export function callerOf(
   limits = {} as LimitsConfig,
 ) {
   for (const each of memberships as Membership[]) each.request ??= (...args) => each.cluster.request(args[0], args[1], args[2], args[3]);
+  const catalog = catalogOf(memberships, schemas);
   return new GrainCaller({
-    catalog: catalogOf(memberships, schemas),
-    stores: new Stores(silentLogger),
+    catalog,
+    outages: new Outages(catalog, new Stores(silentLogger)),
     schemas,
     transcoder,
     limits,

@@ -28,7 +28,7 @@ it('a gateway passes its startup probe although one of two members is on a lost 
     async () => {
       const [{ members }] = (await gateway.get('/v1/state')).memberships;
       assert.equal(members.filter(({ silent }: Json) => silent).length, 1);
-      const { ready, memberships } = await gateway.get('/readyz?all');
+      const { ready, memberships } = await gateway.get('/readyz?started');
       assert.deepEqual([ready, memberships[CLUSTER].ready, memberships[CLUSTER].waitsForPod], [true, false, true]);
     },
     { timeoutMs: 60_000 },

@@ -111,7 +111,7 @@ export interface PodGateway extends PodProcess {
   get(path: string): Promise<Json>;
 }
 
-/** Resolves when `/readyz?all` succeeds, as a startup probe waits for it. A gateway that is a member hosts `TsEcho`. */
+/** Resolves when `/readyz?started` succeeds, as a startup probe waits for it. A gateway that is a member hosts `TsEcho`. */
 export async function startGateway(
   dialect: Dialect,
   namespace: TestNamespace,
@@ -132,7 +132,7 @@ export async function startGateway(
   };
   const gateway = await GatewayProcess.start(config, role === 'client');
   const url = `http://${http}`;
-  await eventually(async () => (await fetch(`${url}/readyz?all`)).ok, { timeoutMs: 60_000 });
+  await eventually(async () => (await fetch(`${url}/readyz?started`)).ok, { timeoutMs: 60_000 });
   const get = async (path: string): Promise<Json> => (await fetch(url + path)).json();
   const [path, body, headers] = dialect === 'go' ? ['-', '"Ada"', { 'grain-type': STRING }] : ['SayHello', '{"name":"Ada"}', {}];
   return {

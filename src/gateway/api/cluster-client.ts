@@ -77,12 +77,15 @@ export interface KindMethod {
   readonly output: string;
 }
 
-/** A kind that at least one member hosts. */
+/** A kind that a member hosts, or that the configuration names. */
 export interface KindInfo {
   readonly kind: string;
+  /** Empty if no member hosts the kind, and the configuration leaves open in which of several memberships it should be. */
   readonly membership: string;
-  /** Addresses of the members that host the kind. */
+  /** Addresses of the members that host the kind. Can be empty. */
   readonly members: readonly string[];
+  /** Why the kind cannot be called now. Absent if the gateway sees no cause. */
+  readonly outage?: string;
   /** Names of the memberships whose members can call the kind through this gateway (`federation`). */
   readonly offeredIn: readonly string[];
   /** The names that these members use for the kind, by membership. Absent if only members of its own cluster can call it. */

@@ -9,7 +9,7 @@ export interface CallNames {
 
 /** What the names in a call mean. Contains only names of the configuration, the schemas and the members: callers can make up any others. */
 export interface Resolved {
-  /** Whether the name of the kind has a meaning, or several. */
+  /** Whether the name of the kind has a meaning, or several. A kind that the configuration names has one without a host too. */
   readonly isKnown: boolean;
   /** Full name of the kind. Undefined if no member hosts the kind, or if the name can mean several kinds. */
   readonly kind: string | undefined;

@@ -30,9 +30,8 @@ import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
-import { Outages } from './outages.ts';
+import type { Outages } from './outages.ts';
 import { errorForApis } from './reply-errors.ts';
-import type { Stores } from './stores.ts';
 import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
 
 const EMPTY_TYPE = 'google.protobuf.Empty';
@@ -42,7 +41,7 @@ const MAX_WAITING_BYTES = 256 * 1024 ** 2;
 
 export interface GrainCallerOptions {
   readonly catalog: KindCatalog;
-  readonly stores: Stores;
+  readonly outages: Outages;
   readonly schemas: Pick<LiveSchemas, 'current'>;
   readonly transcoder: Transcoder;
   readonly limits: LimitsConfig;
@@ -65,9 +64,9 @@ export class GrainCaller implements Clusters {
   readonly #leaving = new AbortController();
   #draining = false;
 
-  constructor({ catalog, stores, schemas, transcoder, limits, turns }: GrainCallerOptions) {
+  constructor({ catalog, outages, schemas, transcoder, limits, turns }: GrainCallerOptions) {
     this.#catalog = catalog;
-    this.#outages = new Outages(catalog, stores);
+    this.#outages = outages;
     this.#schemas = schemas;
     this.#transcoder = transcoder;
     this.#limits = limits;
@@ -94,7 +93,7 @@ export class GrainCaller implements Clusters {
   }
 
   kinds(): readonly KindInfo[] {
-    return this.#catalog.kinds();
+    return this.#outages.kinds();
   }
 
   members(): readonly MemberInfo[] {
@@ -110,7 +109,13 @@ export class GrainCaller implements Clusters {
     return this.#handle(call, resolved, false).then(ignoreReply, callsMethod ? undefined : ignoreNoReply);
   }
 
-  async where(kind: string, identity: string, options: WhereOptions = {}, resolved?: Resolved): Promise<ActivationInfo> {
+  where(kind: string, identity: string, options: WhereOptions = {}, resolved?: Resolved): Promise<ActivationInfo> {
+    return this.#where(kind, identity, options, resolved).catch(async (error: unknown) => {
+      throw await this.#outages.explain(error, { kind, membership: options.membership });
+    });
+  }
+
+  async #where(kind: string, identity: string, options: WhereOptions, resolved: Resolved | undefined): Promise<ActivationInfo> {
     const { membership: only, activate = false, peek = false, signal } = options;
     checkNameLengths({ kind, identity });
     const { membership, kind: fullName } =
@@ -260,7 +265,7 @@ export class GrainCaller implements Clusters {
       if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
       return this.#convert(messageType, data, received.serializerId, call.accept);
     } catch (error) {
-      throw await this.#outages.explain(failureOf(isSent ? error : notApplied(error), call, this.#limits.maxTimeout), resolved);
+      throw await this.#outages.explain(failureOf(isSent ? error : notApplied(error), call, this.#limits.maxTimeout), call, resolved);
     } finally {
       this.#inFlight.end();
     }

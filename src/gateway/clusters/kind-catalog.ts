@@ -13,6 +13,7 @@ import { KindDirectory } from './kind-directory.ts';
 import type { KindOffer } from './kind-source.ts';
 import { homeClusterOf } from './markers.ts';
 import { type Membership, notJoined } from './membership.ts';
+import type { NamedKind } from './named-kinds.ts';
 
 /** Minimum time between two hints about the names of kinds, in ms. */
 const HINT_INTERVAL_MS = 100;
@@ -47,11 +48,47 @@ export class AmbiguousKind extends ProtogateError {
 export class KindCatalog {
   readonly memberships: readonly Membership[];
   readonly #schemas: Schemas;
+  /** The kinds that the configuration names, by their short names. */
+  readonly #configured = new Map<string, NamedKind[]>();
   #nextHintMs = 0;
 
-  constructor(memberships: readonly Membership[], schemas: Schemas) {
+  constructor(memberships: readonly Membership[], schemas: Schemas, configured: Iterable<NamedKind> = []) {
     this.memberships = memberships;
     this.#schemas = schemas;
+    const only = memberships.length === 1 ? memberships[0]?.name : undefined;
+    for (const named of configured) {
+      const short = shortNameOf(named.kind);
+      this.#configured.set(short, [...(this.#configured.get(short) ?? []), { ...named, membership: named.membership ?? only }]);
+    }
+  }
+
+  /** The kinds that the configuration names. Of the entries with the same name, it contains only those that demand most. */
+  get configured(): readonly NamedKind[] {
+    return [...this.#configured.values()].flatMap((similar) => {
+      const kept: NamedKind[] = [];
+      for (const named of similar.toSorted((a, b) => leniencyOf(a) - leniencyOf(b)))
+        if (!kept.some(({ kind, membership }) => kind === named.kind && membership === (named.membership ?? membership))) kept.push(named);
+      return kept;
+    });
+  }
+
+  /** The entries of the configuration that name the kind of a call. */
+  configuredAs(name: string, only: string | undefined): readonly NamedKind[] {
+    return this.#configured.get(shortNameOf(name))?.filter((named) => this.#means(name, only, named)) ?? [];
+  }
+
+  /** The hosted kinds that an entry of the configuration can mean. */
+  hostsOf({ kind: name, membership: only, isService }: NamedKind): readonly HostedKind[] {
+    const found = this.named(name, only);
+    if (found.length > 0 || !isService) return found;
+    const membership = this.membership(only);
+    const kind = this.offeredKind(name, membership);
+    return kind === undefined ? [] : [{ membership, kind }];
+  }
+
+  /** The entry of the configuration that names the kind of a call, if no member hosts this kind. */
+  missing(name: string, only: string | undefined): NamedKind | undefined {
+    return this.configuredAs(name, only).find((named) => this.hostsOf(named).length === 0);
   }
 
   /** @param name can be undefined if there is only one membership @throws ProtogateError BAD_REQUEST */
@@ -112,7 +149,7 @@ export class KindCatalog {
     const service =
       kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.#schemas.current.findService(kind);
     return {
-      isKnown: first !== undefined,
+      isKnown: first !== undefined || this.missing(name, only) !== undefined,
       kind,
       membership: found.length === 1 ? first?.membership.name : undefined,
       method: service?.methods.find((known) => known.name === method),
@@ -171,16 +208,21 @@ export class KindCatalog {
 
   kinds(): readonly KindInfo[] {
     const offers = this.#offers();
-    return this.memberships.flatMap((membership) => membership.kinds.kinds.map((kind) => this.#infoOf({ membership, kind }, offers)));
+    const hosted = this.memberships.flatMap((membership) =>
+      membership.kinds.kinds.map((kind) => this.#infoOf({ membership, kind }, offers)),
+    );
+    const missing = this.configured.filter((named) => this.hostsOf(named).length === 0);
+    return [...hosted, ...missing.map((named) => this.#infoOfMissing(named))];
   }
 
   /** Returns the kinds that a name can mean, and how to call them. @throws ProtogateError NO_SUCH_KIND */
   describe(name: string, natsPrefix: string | undefined): readonly KindDescription[] {
     const found = this.named(name);
-    if (found.length === 0) throw this.#noSuchKind(name, undefined);
+    const missing = found.length === 0 ? this.missing(name, undefined) : undefined;
+    if (found.length === 0 && missing === undefined) throw this.#noSuchKind(name, undefined);
     const offers = this.#offers();
-    return found.map((hosted) => {
-      const info = this.#infoOf(hosted, offers);
+    const infos = missing === undefined ? found.map((hosted) => this.#infoOf(hosted, offers)) : [this.#infoOfMissing(missing)];
+    return infos.map((info) => {
       const methods = info.methods.map((method) => ({ ...method, example: exampleOf(this.#schemas.current.message(method.input)!) }));
       return { ...info, ...(natsPrefix !== undefined && { subject: `${natsPrefix}.${escapeToken(info.kind)}` }), methods };
     });
@@ -199,6 +241,16 @@ export class KindCatalog {
         self: member.id === cluster.memberId,
       })),
     );
+  }
+
+  #means(name: string, only: string | undefined, { kind, membership }: NamedKind): boolean {
+    if (only !== undefined && membership !== undefined && only !== membership) return false;
+    return canMean(name, kind, this.#schemas) || name === this.#schemas.current.findService(kind)?.name;
+  }
+
+  #infoOfMissing({ kind, membership = '' }: NamedKind): KindInfo {
+    const service = this.#schemas.current.findService(kind);
+    return { kind, membership, members: [], offeredIn: [], ...(service && { service: service.name }), methods: service?.methods ?? [] };
   }
 
   #offers(): readonly KindOffer[] {
@@ -244,6 +296,10 @@ export class KindCatalog {
 /** Rules 2 and 3 of `KindCatalog` for one kind, which need not be hosted yet. @param kind full name */
 export function canMean(name: string, kind: string, schemas: Schemas): boolean {
   return name === kind || (name === shortNameOf(kind) && (schemas.current.findService(name)?.name ?? kind) === kind);
+}
+
+function leniencyOf({ membership, isRule, isService }: NamedKind): number {
+  return (membership === undefined ? 4 : 0) + (isService ? 2 : 0) + (isRule ? 1 : 0);
 }
 
 /** Whether a member, which is a gateway, forwards calls of the kind to another cluster. */

@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import type { Logger } from '../../common/logger.ts';
 import type { ClusterKind, Member } from '../../member/cluster/index.ts';
+import type { DependencyStatus } from '../api/readiness.ts';
 import type { Turns } from '../calls/turns.ts';
 import type { GatewayConfig } from '../config/index.ts';
 import type { NatsConnection } from '../nats/index.ts';
@@ -37,6 +38,8 @@ export interface KindSource {
   missingIn?(membership: Membership, hasNeeds: boolean): readonly string[];
   /** Other reasons why the membership is not ready, for its status text. */
   problemsIn?(membership: Membership): readonly string[];
+  /** The dependencies of its actors, except for stores. They do not change the readiness of a membership. */
+  dependencies?(): readonly DependencyStatus[];
   /** Kinds of other clusters that the members of a membership can call. */
   offersIn?(membership: Membership): readonly KindOffer[];
   /** Types of the replies that the members can receive from these kinds. Go members crash on a type that they do not have. */

@@ -1,14 +1,19 @@
 import { inPlaceOf, ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import { GrainError } from '../../member/cluster/index.ts';
+import type { KindInfo } from '../api/cluster-client.ts';
 import type { CallNames, Resolved } from '../api/clusters.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { AmbiguousKind } from './kind-catalog.ts';
 import type { Membership } from './membership.ts';
+import type { NamedKind } from './named-kinds.ts';
 import type { Stores } from './stores.ts';
 
 /** How long the error of a call waits for the probe of its store, in ms. */
 const PROBE_WAIT_MS = 250;
+
+/** The error of a call if no member hosts a kind that the configuration names. */
+export class NoHost extends ProtogateError {}
 
 /** Says why a kind cannot be called now. It reads only the state of the gateway, and never the error of a call. */
 export class Outages {
@@ -44,15 +49,42 @@ export class Outages {
     return this.#stores.of(name, kind)?.problem;
   }
 
-  /** Returns the error for the caller. An actor that cannot use its store has not failed: its kind is unreachable. Never rejects. */
-  async explain(error: unknown, { kind, membership }: Partial<Resolved> = {}): Promise<unknown> {
-    if (!(error instanceof ProtogateError) || kind === undefined || membership === undefined) return error;
-    const store = this.#stores.of(membership, kind);
+  /** The kinds of `KindCatalog.kinds`, each with its outage. */
+  kinds(): readonly KindInfo[] {
+    return this.#catalog.kinds().map((info) => {
+      const outage = this.of({ kind: info.kind, membership: info.membership || undefined });
+      return outage === undefined ? info : { outage, ...info };
+    });
+  }
+
+  /** Like `of`, for an entry of the configuration. */
+  ofNamed(named: NamedKind): string | undefined {
+    const problems = this.#catalog.hostsOf(named).map((hosted) => this.ofHosted(hosted));
+    if (problems.length === 0 || (problems.length > 1 && !named.isRule)) return this.of(named);
+    return problems.includes(undefined) ? undefined : problems[0];
+  }
+
+  /**
+   * Returns the error for the caller: UNREACHABLE if an outage explains it. A missing or silent host explains an error only if the configuration
+   * names the kind. Never rejects.
+   */
+  async explain(
+    error: unknown,
+    { kind: name, membership: only }: CallNames,
+    { kind, membership }: Partial<Resolved> = {},
+  ): Promise<unknown> {
+    if (!(error instanceof ProtogateError) || name === undefined) return error;
     const code = error instanceof GrainError ? error.reason : error.code;
+    if (error.code === 'NO_SUCH_KIND') {
+      const named = this.#catalog.missing(name, only);
+      return named === undefined ? error : inPlaceOf(error, new NoHost('UNREACHABLE', `${error.message} (${named.key})`, { cause: error }));
+    }
+    if ((code !== 'UNREACHABLE' && code !== 'TIMEOUT') || kind === undefined || membership === undefined) return error;
+    const store = this.#stores.of(membership, kind);
     // The actor can run on another gateway, so this one may not have seen the error of the store.
     if (store !== undefined && code === 'UNREACHABLE') await within(store.suspect(), PROBE_WAIT_MS);
-    const problem = store?.problem;
-    if (problem === undefined || error.code === 'UNREACHABLE' || (code !== 'UNREACHABLE' && code !== 'TIMEOUT')) return error;
+    const problem = this.#catalog.configuredAs(kind, membership).length > 0 ? this.of({ kind, membership }) : store?.problem;
+    if (problem === undefined || error.code === 'UNREACHABLE') return error;
     return inPlaceOf(error, new ProtogateError('UNREACHABLE', `${error.message}; ${problem}`, { cause: error }));
   }
 }

@@ -1,23 +1,8 @@
 import { type Problem, prefixed, withRemedy } from '../../common/problem.ts';
-import { keyOf } from '../checks/federation.ts';
-import { constantOf } from '../checks/route-schemas.ts';
-import type { GatewayConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { KindCatalog } from './kind-catalog.ts';
 import type { Membership } from './membership.ts';
-
-/** A kind that the configuration names. */
-interface NamedKind {
-  /** Such as `access[0]`. */
-  readonly key: string;
-  readonly kind: string;
-  /** The membership whose members should host the kind. Undefined if each can. */
-  readonly membership?: string | undefined;
-  /** Set if the kind is offered to the members of these memberships. */
-  readonly to?: readonly string[];
-}
-
-type KindUsers = Pick<GatewayConfig, 'access' | 'federation' | 'routes' | 'streams'>;
+import { type KindUsers, type NamedKind, namedKinds } from './named-kinds.ts';
 
 /**
  * Finds kinds of the configuration that no member hosts. Their names can be wrong. But the configuration can also be correct, if the
@@ -32,7 +17,8 @@ export class UnhostedKinds {
   readonly #descriptions = new Map<string, readonly Problem[]>();
 
   constructor(config: KindUsers, catalog: KindCatalog, schemas: Pick<LiveSchemas, 'current' | 'incomplete'>) {
-    this.#named = [...kindsIn(config)];
+    // The status of a membership names the programs that it does not host.
+    this.#named = [...namedKinds({ ...config, programs: [] })];
     this.#catalog = catalog;
     this.#schemas = schemas;
   }
@@ -79,19 +65,5 @@ export class UnhostedKinds {
     const host = named.to?.find((membership) => this.#hosts(membership, named));
     if (host !== undefined) return withRemedy(`, but members of ${host} do`, 'exchange `from` and `to`');
     return this.#catalog.hint(named.kind, named.membership);
-  }
-}
-
-function* kindsIn({ access, federation, routes, streams }: KindUsers): Iterable<NamedKind> {
-  for (const [index, entry] of federation.entries())
-    yield { key: keyOf(entry, index), kind: entry.kind, membership: entry.from, to: entry.to };
-  for (const [index, { kinds = [] }] of access.entries()) for (const kind of kinds) yield { key: `access[${index}]`, kind };
-  const targets = [
-    ...routes.map((route, index) => ({ key: `routes[${index}]`, route })),
-    ...streams.map(({ route }, index) => ({ key: `streams[${index}]`, route })),
-  ];
-  for (const { key, route } of targets) {
-    const kind = constantOf(route.kind);
-    if (kind !== undefined) yield { key, kind, membership: route.membership };
   }
 }

@@ -84,6 +84,8 @@ export interface KindState {
   readonly membership: string;
   /** Addresses of the members that host the kind. */
   readonly members: readonly string[];
+  /** See `KindInfo`. */
+  readonly outage?: string;
   /** Number of active actors by member address. */
   readonly activations?: Readonly<Record<string, number>>;
   /** Names of the memberships whose members can call the kind through this gateway. */

@@ -1,4 +1,5 @@
 import type { RecentProblem } from '../../common/recent-problems.ts';
+import type { DependencyStatus } from '../api/readiness.ts';
 import type { KindCatalog } from '../clusters/kind-catalog.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { Certificates } from '../config/certificates.ts';
@@ -51,6 +52,8 @@ export interface Subject {
   readonly probe?: { readonly kind: string; readonly identity: string } | undefined;
   /** Warnings and errors of the running gateway: see `RecentProblems`. */
   readonly logged?: readonly RecentProblem[];
+  /** What the running gateway knows about them. */
+  readonly dependencies?: readonly DependencyStatus[];
   /** False for `protogate doctor -c FILE`, which runs before the gateway joins. */
   readonly isRunning: boolean;
   /** Connects to all members of all memberships. The checks of a run share the result. */

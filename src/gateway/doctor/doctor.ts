@@ -9,6 +9,7 @@ import { type Check, type CheckResult, type DoctorReport, type Finding, type Gap
 import { configChecks } from './config.ts';
 import { consulChecks } from './consul.ts';
 import { type Contact, contactMembers } from './contacts.ts';
+import { dependencyChecks } from './dependencies.ts';
 import { httpChecks } from './http.ts';
 import { kindChecks } from './kinds.ts';
 import { kubernetesChecks } from './kubernetes.ts';
@@ -29,6 +30,7 @@ export const CHECKS: readonly Check[] = [
   ...kubernetesChecks,
   ...memberChecks,
   ...kindChecks,
+  ...dependencyChecks,
   ...natsChecks,
   ...programChecks,
   ...httpChecks,

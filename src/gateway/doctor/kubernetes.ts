@@ -138,7 +138,7 @@ function checkProbe({ name, readinessProbe: probe }: Container, { config: { http
   const probeName = `the readiness probe of container ${name}`;
   if (probe.usesReadyz) {
     const title = `${probeName} uses /readyz, so the members evict this gateway whenever it cannot call actors for a moment`;
-    return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz?all for the startup probe' }];
+    return [{ status: 'warning', title, remedy: 'use /livez for the readiness probe, and /readyz?started for the startup probe' }];
   }
   if (probe.toleratedMs >= limits.drainTimeout) return [];
   return [

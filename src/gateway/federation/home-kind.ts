@@ -123,7 +123,7 @@ export class HomeKind {
     this.#catalog.find(name, membership.name);
     const isForwarded = membership.kinds.isForwarded(name);
     throw new ProtogateError(
-      'NO_SUCH_KIND',
+      isForwarded ? 'NO_SUCH_KIND' : 'UNREACHABLE',
       isForwarded
         ? `${name} is available in ${membership.name} only through gateways, and calls are forwarded only once`
         : `no member of ${membership.name} hosts the kind ${name}`,

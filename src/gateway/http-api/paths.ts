@@ -1,4 +1,4 @@
-import { hasStarted } from '../api/readiness.ts';
+import { hasStarted, isComplete } from '../api/readiness.ts';
 import { ActorRequests } from './actor-requests.ts';
 import type { Exchange } from './connections.ts';
 import type { Dashboard } from './dashboard.ts';
@@ -33,7 +33,8 @@ export class Paths {
       });
     const readiness = read(({ request, response }) => {
       const report = status();
-      const isReady = queryOf(request.url ?? '').has('all') ? hasStarted(report) : report.ready;
+      const query = queryOf(request.url ?? '');
+      const isReady = query.has('all') ? isComplete(report) : query.has('started') ? hasStarted(report) : report.ready;
       sendJson(response, isReady ? 200 : 503, report);
     });
     const deadLetters = (actions: DeadLetterActions) => deadLetterResource(actions, options, limits);

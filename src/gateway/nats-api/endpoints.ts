@@ -11,7 +11,7 @@ const NONE = new CallCounts();
 export function kindEndpoints(kinds: readonly KindInfo[], { rows }: CallTable, prefix: string, queue: string): readonly EndpointStats[] {
   const counts = new Map(sumBy(rows, ({ kind }) => kind ?? ''));
   const hosts = new Map<string, KindInfo[]>();
-  for (const info of kinds) hosts.set(info.kind, [...(hosts.get(info.kind) ?? []), info]);
+  for (const info of kinds) if (info.members.length > 0) hosts.set(info.kind, [...(hosts.get(info.kind) ?? []), info]);
   const endpoints = Array.from(hosts, ([kind, infos]) => ({
     ...endpoint(kind, `${prefix}.${escapeToken(kind)}.*.*`, queue, counts.get(kind) ?? NONE),
     // Metadata values must be strings.

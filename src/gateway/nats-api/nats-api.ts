@@ -213,7 +213,7 @@ export class NatsApi {
         .filter((problem) => problem !== undefined)
         .map((detail) => ({ ready: false, detail }));
       const connection = this.#connection.status();
-      const parts = [connection, this.#schemas.status(), subscribing, this.streams.problem(), ...topics];
+      const parts = [connection, this.#schemas.status(), subscribing, ...topics, this.streams.problem()];
       return parts.find((part) => part?.ready === false) ?? connection;
     }
     const inFlight = this.#bridges.reduce((sum, bridge) => sum + bridge.calls.inFlight.count, 0);

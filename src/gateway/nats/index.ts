@@ -7,5 +7,5 @@ export type { JetStreamClient, StreamInfo } from './client/jetstream.ts';
 export { createHeaders, type Headers, type Message } from './client/message.ts';
 export type { Socket } from './client/socket.ts';
 export { ReplySubjects, type ReplySubjectsOptions } from './reply-subjects.ts';
-export { noReply, Requester } from './requester.ts';
+export { NoSubscriber, noReply, Requester } from './requester.ts';
 export { formatSubject, type GrainSubject, parseSubject } from './subject.ts';

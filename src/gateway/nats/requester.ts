@@ -7,6 +7,9 @@ import { type Headers, isNoResponders, type Message } from './client/message.ts'
 /** If a PING takes longer than this, in ms, the server has probably delayed the messages before it too. */
 const FROZEN_MS = 500;
 
+/** The server has found no subscriber for a request. */
+export class NoSubscriber extends ProtogateError {}
+
 interface PendingRequest {
   readonly subject: string;
   /** The random end of the reply subject. Without it, the receiver of one request could reply to other requests. */
@@ -71,7 +74,7 @@ export class Requester {
     const request = this.#pending.get(Number(id));
     if (request === undefined || request.token !== token) return;
     this.#take(Number(id));
-    if (isNoResponders(reply)) request.reject(notApplied(new ProtogateError('UNREACHABLE', `${request.subject} has no subscriber`)));
+    if (isNoResponders(reply)) request.reject(notApplied(new NoSubscriber('UNREACHABLE', `${request.subject} has no subscriber`)));
     else request.resolve(reply);
   }
 

@@ -13,7 +13,7 @@ import type { LimitsConfig, ProgramConfig } from '../config/index.ts';
 import { ProgramSubject } from '../config/program-subject.ts';
 import { FEDERATION_TIMEOUT_MS } from '../config/schema.ts';
 import { withPassedEntry } from '../federation/passed-entries.ts';
-import { headerProblem, type Message, noReply, type Requester } from '../nats/index.ts';
+import { headerProblem, type Message, NoSubscriber, noReply, type Requester } from '../nats/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
@@ -26,6 +26,8 @@ import { callHeaders, type HeaderList, requestHeaders } from './request-headers.
 const MAX_REPLY_BYTES = 256 * 1024 ** 2;
 /** A call ends this long before the deadline of its caller, in ms. So the caller gets the error that says whether the request was sent. */
 const ERROR_LEAD_MS = 20;
+/** How long a request without a subscriber counts as an outage, in ms. The program can return, and this gateway may get no further call. */
+const NO_SUBSCRIBER_MS = 60_000;
 /** The beginning of the confirmation that a JetStream stream sends to a publisher. */
 const STREAM_ACK = /^\{"stream":"[^"]+",.*"seq":/;
 
@@ -75,6 +77,8 @@ export class Program {
   readonly #subject: ProgramSubject;
   /** See `withPassedEntry`. */
   readonly #entry: string;
+  /** In ms of `performance.now`. */
+  #noSubscriberUntilMs = 0;
 
   constructor(options: ProgramOptions) {
     const { config, cluster, limits } = options;
@@ -84,6 +88,11 @@ export class Program {
     this.#requests = new CallCapacity({ maxCalls: Number.POSITIVE_INFINITY, maxBytes: limits.inFlightBytes });
     this.#subject = new ProgramSubject(config);
     this.#entry = `${config.kind} in ${cluster} to ${this.#subject.text}`;
+  }
+
+  /** Set after a request without a subscriber, until the next reply. A probe is not possible, because it would call the program. */
+  get problem(): string | undefined {
+    return performance.now() < this.#noSubscriberUntilMs ? `the last request to ${this.#subject.text} found no subscriber` : undefined;
   }
 
   /** Must be fast, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
@@ -163,6 +172,8 @@ export class Program {
     call.copies++;
     const release = (result: unknown) => {
       if (isNotApplied(result)) call.copies--;
+      if (result instanceof NoSubscriber) this.#noSubscriberUntilMs = performance.now() + NO_SUBSCRIBER_MS;
+      else if (!(result instanceof Error)) this.#noSubscriberUntilMs = 0;
       this.#requests.release(permit);
     };
     replied.then(release, release);

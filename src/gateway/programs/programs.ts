@@ -1,5 +1,6 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
+import { type DependencyStatus, dependencyStatus } from '../api/readiness.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
 import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';
@@ -21,6 +22,7 @@ const MIN_DEDUPLICATION_MS = 10_000;
 interface HostedProgram {
   readonly kinds: readonly ClusterKind[];
   readonly path: CallPath;
+  readonly program: Program;
 }
 
 /** The kinds whose actors are programs that reply on NATS (docs/programs.md). */
@@ -72,6 +74,12 @@ export class Programs implements KindSource {
   missingIn(membership: Membership, hasNeeds: boolean): readonly string[] {
     const canHost = hasNeeds && membership.cluster.role !== 'client';
     return this.#entriesIn(membership).flatMap((entry) => (canHost && this.#hosted.has(entry) ? [] : entry.kind));
+  }
+
+  dependencies(): readonly DependencyStatus[] {
+    return Array.from(this.#hosted, ([entry, { program }]) =>
+      dependencyStatus({ type: 'program', name: entry.kind, membership: entry.in }, program.problem),
+    );
   }
 
   /**
@@ -133,7 +141,7 @@ export class Programs implements KindSource {
       passivatesInWindow: true,
       create: (init) => new ProgramActor(shared, init),
     };
-    const hosted = { kinds: [kind, programMarker(name)], path };
+    const hosted = { kinds: [kind, programMarker(name)], path, program };
     this.#hosted.set(entry, hosted);
     return hosted;
   }

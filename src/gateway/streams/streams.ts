@@ -11,6 +11,7 @@ import { filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';
 import { AmbiguousKind } from '../clusters/kind-catalog.ts';
 import { NotJoined } from '../clusters/membership.ts';
+import { NoHost } from '../clusters/outages.ts';
 import { KindUnresponsive } from '../clusters/unresponsive-kinds.ts';
 import type { RouteConfig, StreamConfig } from '../config/index.ts';
 import type { NatsConnection, ReplySubjects, StreamInfo } from '../nats/index.ts';
@@ -69,13 +70,13 @@ export class Streams {
     await Promise.all(this.ingestions.map(({ ingestion }) => ingestion.start()));
   }
 
-  /** The status of the first stream that is not ready. Undefined if all streams are ready. */
+  /** The status of all streams that are not ready. Undefined if there is none. */
   problem(): PartStatus | undefined {
-    for (const { config, ingestion } of this.ingestions) {
+    const details = this.ingestions.flatMap(({ config, ingestion }) => {
       const { ready, detail } = ingestion.status();
-      if (!ready) return { ready, detail: `stream ${config.stream}: ${detail}` };
-    }
-    return undefined;
+      return ready ? [] : `stream ${config.stream}: ${detail}`;
+    });
+    return details.length === 0 ? undefined : { ready: false, detail: details.join('; '), waitsForStreams: true };
   }
 
   /** Stops consuming and completes the messages in flight. All other messages go back to the server. @param signal ends the wait */
@@ -121,6 +122,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
     isOutage: (error) =>
       error instanceof KindUnresponsive ||
       error instanceof NotJoined ||
+      error instanceof NoHost ||
       error instanceof AmbiguousKind ||
       error.code === 'SHED' ||
       (error.code === 'NO_SUCH_KIND' && kindIsFixed) ||

@@ -20,6 +20,16 @@ export const KIND_FAULTS: readonly Fault[] = [
     },
   },
   {
+    name: 'no member hosts a kind that the schemas define',
+    code: 'PG404',
+    words: /no member hosts the kind Counter \(access\[0\]\)/,
+    build: async (system) => {
+      const cluster = system.name();
+      await system.member(cluster, ['Hello']);
+      return system.config([system.membership(cluster)], { access: [{ door: 'http', kinds: ['Counter'] }] });
+    },
+  },
+  {
     name: 'the schema of a kind is missing',
     code: 'PG401',
     words: /no schema defines the kind Order/,

@@ -47,7 +47,7 @@ it('a call fails if the gateway does not join in time', async () => {
 
 it('a call fails if no member hosts the kind', async () => {
   await assert.rejects(homeKind('Order', { kinds: ['Stock'] }).locate('4711', 1000), {
-    code: 'NO_SUCH_KIND',
+    code: 'UNREACHABLE',
     message: /^no member of home/,
   });
 });

@@ -323,11 +323,13 @@ describe('HTTP API: reads', () => {
     state.report = before;
   });
 
-  it('requires every part for /readyz?all, except one that waits for the startup probe', async () => {
+  it('requires every part for /readyz?started and ?all, except one that waits for the startup probe', async () => {
     const before = state.report;
     const statusWith = async (part: object, ready = true) => {
       state.report = { ...before, ready, memberships: { a: { ready: true, detail: '' }, b: { ready: false, detail: '', ...part } } };
-      return [(await send('GET', '/readyz')).status, (await send('GET', '/readyz?all')).status];
+      const [plain, started, all] = await Promise.all(['', '?started', '?all'].map((query) => send('GET', `/readyz${query}`)));
+      assert.equal(started?.status, all?.status);
+      return [plain?.status, all?.status];
     };
     assert.deepEqual(await statusWith({}), [200, 503]);
     assert.deepEqual(await statusWith({ waitsForPod: true }), [200, 200]);

@@ -70,7 +70,7 @@ describe('a gateway with routes, access rules and service discovery', () => {
         { door: 'http', token: 'hush', kinds: ['Greeter'] },
       ],
     });
-    await eventually(() => assert.equal(gateway.clusters.kinds().length, 2), PATIENT);
+    await eventually(() => assert.equal(gateway.clusters.kinds().filter(({ members }) => members.length > 0).length, 2), PATIENT);
     await client.flush();
   });
 

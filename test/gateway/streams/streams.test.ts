@@ -159,7 +159,7 @@ describe('a gateway with a stream and its dead letters', () => {
       };
       const kinds = [{ names: kind, create: () => ({ receive }) }];
       const member = await rig.join('dotnet', { dialect: 'csharp', kinds });
-      await eventually(() => gateway.clusters.kinds().some((info) => info.kind === kind), PATIENT);
+      await eventually(() => gateway.clusters.kinds().some((info) => info.kind === kind && info.members.length > 0), PATIENT);
       return member;
     };
     await join('a.Twice');

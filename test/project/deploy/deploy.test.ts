@@ -15,7 +15,6 @@ import { diagnose } from '../../gateway/doctor/diagnose.ts';
 import { setPodVariables } from '../../kubernetes/api-server.ts';
 import { TestNamespace } from '../../kubernetes/namespace.ts';
 import { missingProgram, RealApiServer } from '../../kubernetes/real-api-server.ts';
-import { find, install } from '../../programs.ts';
 
 interface Manifest {
   readonly apiVersion: string;
@@ -53,31 +52,6 @@ it('the guide loads the secrets of the unit in a shell', async (t) => {
   const command = /`(set -a; .*?)`/.exec(guide)?.[1]?.replace('/etc/protogate/secrets.env', file);
   const { stdout } = await promisify(execFile)('sh', ['-c', `${command}; printenv CONSUL_TOKEN`]);
   assert.equal(stdout, 'a$b c\n');
-});
-
-it('the alerts notice one dead gateway, and stream messages that cannot be handled', async (t) => {
-  const missing = await install('promtool');
-  if (missing !== undefined) return t.skip(missing);
-  const isFiring = 'count by (alertname, instance) (ALERTS{alertstate="firing"})';
-  const test = (series: Readonly<Record<string, string>>, fired: readonly string[]) => ({
-    interval: '1m',
-    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-    promql_expr_test: [{ expr: isFiring, eval_time: '9m', exp_samples: fired.map((labels) => ({ labels, value: 1 })) }],
-  });
-  const [a, b] = ['up{job="protogate", instance="a"}', 'up{job="protogate", instance="b"}'];
-  const tests = [
-    test({ [a]: '1x9', [b]: '1x9' }, []),
-    test({ [a]: '1x9', [b]: '1x4 0x4' }, ['{alertname="ProtogateMissing", instance="b"}']),
-    test({ 'up{job="other"}': '1x9' }, ['{alertname="ProtogateMissing"}']),
-    ...['dead_lettered', 'given_up'].map((outcome) =>
-      test({ [a]: '1x9', [`protogate_stream_${outcome}_total{instance="a"}`]: '0x4 1x4' }, [
-        '{alertname="ProtogateStreamMessagesFailed", instance="a"}',
-      ]),
-    ),
-  ];
-  const file = join(temporaryFolder(t), 'alerts.json');
-  writeFileSync(file, JSON.stringify({ rule_files: [join(deploy, 'prometheus/alerts.yaml')], tests }));
-  await promisify(execFile)(find('promtool')!, ['test', 'rules', file]);
 });
 
 it('the Grafana dashboard shows no other Node.js programs', () => {

@@ -28,7 +28,8 @@ export interface StreamConfig {
 
 export interface ConsumerInfo {
   readonly config: ConsumerConfig;
-  readonly delivered: { readonly consumer_seq: number };
+  readonly delivered: { readonly consumer_seq: number; readonly stream_seq: number };
+  readonly ack_floor: { readonly consumer_seq: number };
   readonly num_ack_pending: number;
   /** Unacknowledged messages that were delivered more than once. */
   readonly num_redelivered: number;

@@ -1,0 +1,38 @@
+import type { DependencyStatus } from '../api/readiness.ts';
+import { namedKinds } from '../clusters/named-kinds.ts';
+import type { Check, Finding, Subject } from './check.ts';
+import { canHostKinds } from './role.ts';
+
+const REMEDIES: Readonly<Record<DependencyStatus['type'], string>> = {
+  kind: 'start the members that host the kind, or correct the configuration',
+  store: 'start its server, and check its limits and the permissions of the gateway',
+  program: 'start the program, and check its subject',
+  stream: 'see the other findings, and the errors of its calls in the log',
+};
+
+export const dependencyChecks: readonly Check[] = [
+  { code: 'PG404', group: 'kinds', title: 'the kinds, stores, programs and streams of the configuration are available', run: findOutages },
+];
+
+function findOutages(subject: Subject): readonly Finding[] {
+  if (subject.dependencies === undefined) return findUnhosted(subject);
+  return subject.dependencies
+    .filter(({ ready }) => !ready)
+    .map(({ type, name, membership, detail }) => ({
+      status: 'error',
+      title: type === 'kind' || type === 'store' ? detail : `${type} ${name}: ${detail}`,
+      remedy: REMEDIES[type],
+      ...(membership !== undefined && { membership }),
+    }));
+}
+
+/** Without a running gateway. PG401 names the kinds that no schema defines, and PG403 those in `federation`. */
+function findUnhosted({ config, catalog, schemas }: Subject): readonly Finding[] {
+  const programs = config.programs.map(({ kind }) => schemas.current.findService(kind));
+  return [...namedKinds({ ...config, federation: [], programs: [] })].flatMap((named) => {
+    const service = schemas.current.findService(named.kind);
+    const isKnown = catalog.candidates(named.membership).every(({ name, cluster }) => cluster.joined && !canHostKinds(config, name));
+    if (!isKnown || service === undefined || programs.includes(service) || catalog.hostsOf(named).length > 0) return [];
+    return { status: 'warning', title: `no member hosts the kind ${named.kind} (${named.key})`, remedy: REMEDIES.kind };
+  });
+}
