@@ -38,8 +38,8 @@ function Attention({ state }) {
   const outages = [
     draining && 'The gateway is shutting down.',
     ...state.memberships.filter(({ ready }) => !ready).map(({ name, detail }) => `${name}: ${detail}`),
-    nats && !nats.ready && `NATS: ${nats.detail}`,
-    ...outagesOf(state).map(({ type, name, detail }) => !nats?.detail.includes(detail) && `${type} ${name}: ${detail}`),
+    nats && !nats.ready && !nats.waitsForStreams && `NATS: ${nats.detail}`,
+    ...outagesOf(state).map(({ type, name, detail }) => `${type} ${name}: ${detail}`),
   ].filter(Boolean);
   if (outages.length + findings.length === 0) return null;
   const isWarning = outages.length === 0 && findings[0]?.status === 'warning';

@@ -26,7 +26,10 @@ export const KIND_FAULTS: readonly Fault[] = [
     build: async (system) => {
       const cluster = system.name();
       await system.member(cluster, ['Hello']);
-      return system.config([system.membership(cluster)], { access: [{ door: 'http', kinds: ['Counter'] }] });
+      return system.config([system.membership(cluster)], {
+        http: { listen: '127.0.0.1:0' },
+        access: [{ door: 'http', kinds: ['Counter'] }],
+      });
     },
   },
   {
