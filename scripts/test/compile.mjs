@@ -1,12 +1,14 @@
 // Compiles the tests and all programs that they start. Node.js loads a gateway three times as fast from a few bundles as from 400 files.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
 import { root } from '../tools.mjs';
 
-const ENTRIES = ['src/index.ts', 'src/generated.ts', 'src/nats.ts', 'src/cli/main.ts', 'src/kit/testkit/index.ts'];
+/** `compile-bucket.ts` starts this file in a thread. With tsx, each start would cost a second. */
+const WORKER = 'src/gateway/schemas/compile-worker.ts';
+const ENTRIES = ['src/index.ts', 'src/generated.ts', 'src/nats.ts', 'src/cli/main.ts', 'src/kit/testkit/index.ts', WORKER];
 
 /** Packages in CommonJS expect these names. */
 const COMMON_JS = `
@@ -35,7 +37,10 @@ async function compile(folder) {
     external: [...Object.keys(optionalDependencies), 'playwright-core'],
     ...{ sourcemap: 'linked', sourcesContent: false, logLevel: 'error' },
     banner: { js: COMMON_JS.replaceAll('\n', ' ') },
-    plugins: [{ name: 'import-meta', setup: keepImportMeta }],
+    plugins: [
+      { name: 'worker', setup: (plugin) => useCompiledWorker(plugin, folder) },
+      { name: 'import-meta', setup: keepImportMeta },
+    ],
   });
 }
 
@@ -47,6 +52,14 @@ export async function compileTemporarily() {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
   await compile(folder);
   return folder;
+}
+
+function useCompiledWorker({ onLoad }, folder) {
+  const compiled = join(relative(root, folder), WORKER.replace(/ts$/, 'js'));
+  onLoad({ filter: /compile-bucket\.ts$/ }, async ({ path }) => ({
+    loader: 'ts',
+    contents: (await readFile(path, 'utf8')).replace(WORKER, compiled),
+  }));
 }
 
 /** In a bundle, `import.meta` describes the bundle. The tests use it to find files beside them. */

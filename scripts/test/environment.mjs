@@ -8,9 +8,9 @@ const CODE_CACHE = fileURLToPath(new URL('code-cache.cjs', import.meta.url));
 /** The flags are only for Node.js 20. A soak measures memory and time, so it keeps the defaults. */
 const IS_TUNED = process.versions.node.startsWith('20.') && process.env.SOAK_SECONDS === undefined;
 
-/** V8 optimizes a function after 15 times as many calls, starts with a large young generation, and loads bytecode. */
+/** V8 starts with a large heap, and loads bytecode. `code-cache.cjs` resets these sizes, and sets the other flags. */
 export const NODE_FLAGS = IS_TUNED
-  ? ['--interrupt-budget=1000000', '--min-semi-space-size=8', '--expose-internals', `--require=${CODE_CACHE}`]
+  ? ['--min-semi-space-size=8', '--initial-old-space-size=64', '--expose-internals', `--require=${CODE_CACHE}`]
   : [];
 
 /** Adds the bytecode to the folder of the compiled files. */

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { after, afterEach, before, beforeEach, describe, it, mock } from 'node:test';
+import { promisify } from 'node:util';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { connect, headers, type KV, type NatsConnection } from 'nats';
@@ -266,6 +268,17 @@ describe('changed schemas', () => {
       assert.deepEqual([live.incomplete, live.current.message('A')], [false, undefined]);
     });
   });
+});
+
+// The other tests use the compiled worker (scripts/test/compile.mjs).
+it('a bucket is compiled in a program that runs from the sources', async () => {
+  const program = `
+    import { compileBucket } from './src/gateway/schemas/compile-bucket.ts';
+    const bucket = { name: 'B', files: new Map([['a.proto', Buffer.from('message A {}')]]) };
+    const { files } = await compileBucket({ paths: [], bucket }, new AbortController().signal);
+    console.log(files[0].messageType[0].name);`;
+  const args = ['--import', 'tsx', '--input-type=module', '-e', program];
+  assert.equal((await promisify(execFile)(process.execPath, args, { cwd: PACKAGE_FOLDER })).stdout, 'A\n');
 });
 
 describe('unknown fields', () => {
