@@ -234,7 +234,7 @@ describe('CPU time of a large body', () => {
 
   it('is similar for map keys with colliding hashes', () => {
     // As strings, the numbers of the second list have colliding hashes in Node.js versions before 20.20.2.
-    for (const numbers of [collidingNumbers(40_000), Array.from({ length: 16_384 }, (_, i) => i * 16_384)]) {
+    for (const numbers of [collidingNumbers(60_000), Array.from({ length: 16_384 }, (_, i) => i * 16_384)]) {
       const mapOf = (keys: readonly number[]) => ({ by_int32: new Map(keys.map((key) => [key, 'x'])) });
       const json = (keys: readonly number[]) => Buffer.from(`{"by_int32":{${keys.map((key) => `"${key}":"x"`)}}}`);
       const ordinary = numbers.map((_, i) => i);
