@@ -5,6 +5,7 @@ import { ConsulServer, eventually, freePort, Peer, skipWithout } from '../../src
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { fixed } from '../../src/member/providers/static/index.ts';
+import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 import { hello } from '../member/remote/nodes.ts';
 import { RecordedNetwork } from '../member/replay/harness.ts';
@@ -35,6 +36,7 @@ class Load {
         () => this.answered++,
         (error) => this.failures.push(String(error)),
       );
+      await elapse(20, 'the pace of the load');
     }
   }
 }

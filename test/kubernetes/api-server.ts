@@ -1,4 +1,4 @@
-import { request } from 'node:https';
+import { Agent, request } from 'node:https';
 import { text } from 'node:stream/consumers';
 
 /** A Kubernetes API server. Nothing runs its pods: the tests create them and write their status. The token `admin` may do everything. */
@@ -21,11 +21,14 @@ export function setPodVariables({ url }: Pick<ApiServer, 'url'>): void {
   Object.assign(process.env, { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port });
 }
 
+/** A TLS handshake costs more than many requests. The time limit is shorter than that of the servers, so they close no connection in use. */
+const agent = new Agent({ keepAlive: true, timeout: 30_000 });
+
 /** Sends a request with the token `admin`. A PATCH is a merge patch. @throws Error if the server refuses it */
 export function send({ url, ca }: ApiServer, method: 'GET' | 'POST' | 'PATCH' | 'DELETE', path: string, body?: object): Promise<Json> {
   const headers = { authorization: 'Bearer admin', 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };
   return new Promise<{ status: number; body: string }>((resolve, reject) => {
-    const sent = request(url + path, { method, headers, ca, agent: false }, (response) => {
+    const sent = request(url + path, { method, headers, ca, agent }, (response) => {
       text(response).then((body) => resolve({ status: response.statusCode!, body }), reject);
     });
     sent.once('error', reject).end(body && JSON.stringify(body));

@@ -52,7 +52,7 @@ export class SmallApiServer implements ApiServer {
     const pem = pemOf(makeCertificate(folder, 'kubernetes'));
     rmSync(folder, { recursive: true });
     this.ca = String(pem.cert);
-    this.#server = createServer(pem, (request, response) => {
+    this.#server = createServer({ ...pem, keepAliveTimeout: 0 }, (request, response) => {
       this.#serve(request, response).catch(({ code = 500, message }) => {
         const status = { kind: 'Status', apiVersion: 'v1', status: 'Failure', message, code };
         if (!response.headersSent) response.writeHead(Number(code) || 500, { 'content-type': 'application/json' });

@@ -15,7 +15,7 @@ it('the demo runs with only Node.js, Consul and nats-server', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'no-python-'));
   t.after(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, 'python3'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
-  const output = await runDemo('PROTOGATE_PEERS=none', `PATH=${folder}:${process.env['PATH']}`);
+  const output = await runDemo([join(PACKAGE_FOLDER, 'scripts/demo.mjs')], 'PROTOGATE_PEERS=none', `PATH=${folder}:${process.env['PATH']}`);
   for (const line of [
     'No real C# and Go nodes: disabled by PROTOGATE_PEERS=none: unset it',
     'Go stand-in C# stand-in Hello Go stand-in from ts',
@@ -34,7 +34,7 @@ it('the README shows the output of the demo', { skip: skipWithout('csharp', 'go-
   const readme = await readFile(join(PACKAGE_FOLDER, 'README.md'), 'utf8');
   const [table] = /^caller .*?(?=\n```)/ms.exec(readme)!;
   const withoutTimes = (text: string) => text.replaceAll(/ +[\d.]+ ms$/gm, '');
-  const output = await runDemo();
+  const output = await runDemo(programInCheckout('demo/demo.ts'));
   assert.ok(withoutTimes(output).includes(withoutTimes(table.replaceAll(/^/gm, '  '))), `${table}\nin:\n${output}`);
 });
 
@@ -115,10 +115,10 @@ async function startStaying(t: TestContext, [program = '', ...args]: readonly st
   };
 }
 
-/** Runs the demo and checks that it ends all its processes. */
-async function runDemo(...variables: readonly string[]): Promise<string> {
+/** Runs the demo and checks that it ends all its processes. @param args for Node.js */
+async function runDemo(args: readonly string[], ...variables: readonly string[]): Promise<string> {
   const run = `DEMO_RUN=${randomUUID()}`;
-  const demo = await ManagedProcess.start('env', [...variables, run, process.execPath, join(PACKAGE_FOLDER, 'scripts/demo.mjs')]);
+  const demo = await ManagedProcess.start('env', [...variables, run, process.execPath, ...args]);
   const { code } = await demo.endsWithin(180_000);
   const output = demo.log.join('\n');
   assert.equal(code, 0, output);
