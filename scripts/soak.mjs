@@ -7,6 +7,7 @@ const files = [
   'test/interop/conformance',
   'test/interop/kubernetes',
   'test/interop/federation.test.ts',
+  'test/project/package/package.test.ts',
   'test/member/cluster/simulation.test.ts',
 ];
 process.argv = [...process.argv.slice(0, 2), ...files, `--test-timeout=${(Number(seconds) + 1200) * 1000}`];

@@ -15,16 +15,16 @@ describe('conformance matrix', { concurrency: 2 }, () => {
   after(() => consul?.stop());
 
   const available = TESTED_PEERS.filter(({ kind }) => !skipWithout(kind));
-  const leftOut = chooseSome(
-    2,
-    available.filter(({ clusterOnly }) => !clusterOnly).map(({ name }) => name),
-  );
-  const clusterLeftOut = chooseSome(
+  const otherLeftOut = chooseSome(
     1,
-    available.filter(({ clusterOnly }) => clusterOnly).map(({ name }) => name),
+    available.filter(({ kind }) => kind !== 'protogate').map(({ name }) => name),
+  );
+  const ownLeftOut = chooseSome(
+    1,
+    available.filter(({ kind }) => kind === 'protogate').map(({ name }) => name),
   );
   for (const peer of TESTED_PEERS) {
-    const skip = skipWithout(peer.kind) || leftOut(peer.name) || clusterLeftOut(peer.name);
+    const skip = skipWithout(peer.kind) || otherLeftOut(peer.name) || ownLeftOut(peer.name);
     it(`${peer.name}: results as listed in interop/expected and docs/COMPATIBILITY.md`, { skip }, async () => {
       const { report, summary } = await testPeer(peer, consul.url);
       assert.deepEqual(unexpectedIn(report).map(formatCase), []);

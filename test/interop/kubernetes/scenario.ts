@@ -11,13 +11,15 @@ import { Departures } from './departures.ts';
 import { Load } from './load.ts';
 
 const LOOKUPS = ['identity', 'activator'] as const;
+/** `go`, or the lookup of C#. */
+const leftOut = chooseSome(1, [...(skipWithoutMembers('go') ? [] : ['go']), ...(skipWithoutMembers('csharp') ? [] : LOOKUPS)]);
 const CALLS_PER_SECOND = process.env['SOAK_SECONDS'] === undefined ? 50 : 200;
 const LONG = { timeoutMs: 90_000 };
 
 /** Three real members, two gateways that host a kind, and one gateway that is a client. Each test continues with the pods of the one before. */
 export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[number]): void {
   describe(`${dialect} members on Kubernetes ${lookup ?? ''}`, {
-    skip: skipWithoutMembers(dialect) || chooseSome(1, LOOKUPS)(lookup),
+    skip: skipWithoutMembers(dialect) || leftOut(lookup ?? dialect),
   }, () => {
     let server: ApiServer;
     let namespace: TestNamespace;

@@ -148,8 +148,12 @@ it('no message type fills the memory or the log, or stops the event loop', async
     };
     ports.push({ dialect, address, types: typesOf(member.cluster), senders, memberId, targets });
   }
+  const leftOut = chooseSome(
+    1,
+    ports.flatMap(({ dialect, senders }) => (dialect === 'classic' ? [] : Object.keys(senders).map((sender) => `${dialect} ${sender}`))),
+  );
   const rows: Row[] = [
-    ...ports.flatMap(rowsOf),
+    ...ports.flatMap(rowsOf).filter(({ sender }) => !leftOut(sender)),
     { type: 'call', sender: 'NATS', fields: CALL_PARTS, flood: (parts, seed) => callOverNats(nats, seed, MAX_NAME_BYTES, COUNT, parts) },
     {
       ...{ type: 'call', sender: 'HTTP', fields: CALL_PARTS },
@@ -234,7 +238,6 @@ function rowsOf({ dialect, address, types, senders, memberId, targets }: Port): 
   const names = new Set(all.map(({ fullName }) => fullName.slice(1)));
   const unknown = [...types].filter((name) => !names.has(name));
   assert.deepEqual(unknown, [], 'the gateway decodes types that are not in proto/, so they cannot be tested: add their schema');
-  const skip = chooseSome(1, Object.keys(senders));
   const rowOf = (type: (typeof all)[number], sender: string, open: () => Promise<Sender>): Row => ({
     ...{ type: type.fullName.slice(1), sender: `${dialect} ${sender}`, fields: fieldsOf(type) },
     flood: async (fields, seed) => {
@@ -247,9 +250,9 @@ function rowsOf({ dialect, address, types, senders, memberId, targets }: Port): 
   const isSent = (name: string) => IS_SOAK || types.has(name) || name === PASSED_ON || name === frame.fullName.slice(1);
   return [
     rowOf(frame, 'stranger, first frame', async () => openStreams(address)),
-    ...Object.entries(senders)
-      .filter(([sender]) => skip(sender) === false)
-      .flatMap(([sender, open]) => all.filter(({ fullName }) => isSent(fullName.slice(1))).map((type) => rowOf(type, sender, open))),
+    ...Object.entries(senders).flatMap(([sender, open]) =>
+      all.filter(({ fullName }) => isSent(fullName.slice(1))).map((type) => rowOf(type, sender, open)),
+    ),
   ];
 }
 
