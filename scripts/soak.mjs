@@ -3,6 +3,7 @@ const seconds = process.argv[2] ?? '600';
 process.env.SOAK_SECONDS = seconds;
 const files = [
   'test/soak',
+  'test/gateway/streams/books.test.ts',
   'test/interop/matrix',
   'test/interop/conformance',
   'test/interop/kubernetes',

@@ -90,7 +90,7 @@ export function DeadLetters({ total }) {
       ${stream && stream.messages > 0 && html`<button type="button" class="danger" onClick=${() => setDoomed('all')}>Delete all …</button>`}
     </header>
     ${(error || readError) && html`<p class="problem" role="alert">${error || readError}</p>`}
-    ${streams.length === 0 && !readError && html`<p class="empty">No dead letters are stored. Set <code>streams[].deadLetter.stream</code> to keep messages that cannot be handled.</p>`}
+    ${streams.length === 0 && !readError && html`<p class="empty">No stream of this gateway stores dead letters.</p>`}
     ${stream && stream.messages === 0 && html`<p class="empty">No dead letters in ${stream.stream}.</p>`}
     ${letters.length > 0 && html`<${Table} label="Dead letters" columns=${columns} rows=${letters} keyOf=${(/** @type {DeadLetterSummary} */ row) => `${row.sequence}`} />`}
     <p class="actions">
@@ -136,12 +136,11 @@ async function attempt(action, setError) {
 
 /** @param {{ letter: DeadLetter, onReplay: (correction: string | undefined) => void }} props */
 function Message({ letter: { code, reason, headers, body }, onReplay }) {
-  const original = body === null ? '' : textOf(body);
+  const original = textOf(body);
   const [text, setText] = useState(original);
   return html`
     <p><code>${code}</code> ${reason}</p>
     <dl class="facts">${Object.entries(headers).map(([name, values]) => html`<dt>${name}</dt><dd>${values.join(', ')}</dd>`)}</dl>
-    ${body === null && html`<p class="hint">The body was too large to store. Enter a smaller one to replay the message.</p>`}
     ${
       text === undefined || original === undefined
         ? html`<pre tabindex="0">${body}</pre><p class="hint">The body is not a text. This is its base64.</p>`

@@ -1,18 +1,21 @@
 import type { Command } from 'commander';
+import { isApiErrorCode } from '../common/errors.ts';
 import { printable, writeJson } from '../common/output.ts';
 import { formatSize } from '../common/units.ts';
 import type { DeadLetter, DeadLetterStream, DeadLetterSummary } from '../gateway/api/dead-letters.ts';
 import type { CliContext } from './context.ts';
-import { UsageError } from './exit.ts';
+import { EXIT, Exit, printError, ReturnedError, UsageError } from './exit.ts';
 import { askGateway, type GatewayRequest } from './gateway-client.ts';
 import { readJson } from './json-argument.ts';
 import { type ClientOptions, gatewayOf, timeoutOption, wholeNumber, withClientOptions } from './options.ts';
 import { isWide, type TableColumns, tableFor, wideOption } from './table.ts';
 
 const PAGE = 100;
+const REASON = ['--reason <text>', 'all current messages with this error code, or with this text in their reason'] as const;
 
 interface DlqOptions extends ClientOptions, TableColumns {
   readonly all?: true;
+  readonly reason?: string;
   readonly after?: number;
   readonly limit?: number;
   readonly body?: string;
@@ -63,21 +66,30 @@ function addReplay(dlq: Command, context: CliContext): void {
     .argument('<stream>', 'dead-letter stream')
     .argument('[sequences...]', 'numbers shown by dlq ls', wholeNumbers)
     .option('--all', 'all current messages')
+    .option(...REASON)
     .option('--body <json>', 'replace the body of the message; - reads it from stdin')
     .addHelpText(
       'after',
-      `\nExamples:\n  $ protogate dlq replay ORDERS_DLQ 17 18\n  $ protogate dlq replay ORDERS_DLQ --all\n  $ protogate dlq replay ORDERS_DLQ 17 --body '{"name":"Ann"}'`,
+      `\nExamples:\n  $ protogate dlq replay ORDERS_DLQ 17 18\n  $ protogate dlq replay ORDERS_DLQ --all\n  $ protogate dlq replay ORDERS_DLQ --reason TIMEOUT\n  $ protogate dlq replay ORDERS_DLQ 17 --body '{"name":"Ann"}'`,
     )
     .action(async (stream: string, sequences: readonly number[] = [], options: DlqOptions) => {
       if (options.body !== undefined && sequences.length !== 1) throw new UsageError('--body needs the sequence number of one message');
       const body = options.body === undefined ? undefined : await readJson(options.body, context);
       const gateway = await clientOf(options, context);
-      let replayed = 0;
+      let [replayed, kept] = [0, 0];
       for await (const sequence of chosen(gateway, stream, sequences, options)) {
-        await gateway.replay(stream, sequence, body);
-        replayed++;
+        try {
+          await gateway.replay(stream, sequence, body);
+          replayed++;
+        } catch (error) {
+          // One message that cannot be replayed must not stop the others.
+          if (sequences.length > 0 || !(error instanceof ReturnedError) || !['BAD_REQUEST', 'TOO_LARGE'].includes(error.code)) throw error;
+          printError(error, context, options.json === true);
+          kept++;
+        }
       }
-      say(context, options, { replayed });
+      say(context, options, { replayed, ...(kept > 0 && { kept }) });
+      if (kept > 0) throw new Exit(EXIT.failed);
     });
 }
 
@@ -87,13 +99,18 @@ function addPurge(dlq: Command, context: CliContext): void {
     .argument('<stream>', 'dead-letter stream')
     .argument('[sequences...]', 'numbers shown by dlq ls', wholeNumbers)
     .option('--all', 'all messages')
+    .option(...REASON)
     .addHelpText('after', '\nExamples:\n  $ protogate dlq purge ORDERS_DLQ 17\n  $ protogate dlq purge ORDERS_DLQ --all')
     .action(async (stream: string, sequences: readonly number[], options: DlqOptions) => {
       checkChoice(sequences, options);
       const gateway = await clientOf(options, context);
       if (options.all) return say(context, options, await gateway.purge(stream));
-      for (const sequence of sequences) await gateway.remove(stream, sequence);
-      say(context, options, { purged: sequences.length });
+      let purged = 0;
+      for await (const sequence of chosen(gateway, stream, sequences, options)) {
+        await gateway.remove(stream, sequence);
+        purged++;
+      }
+      say(context, options, { purged });
     });
 }
 
@@ -120,7 +137,7 @@ async function clientOf(options: DlqOptions, context: CliContext) {
 }
 
 /**
- * Returns the given dead letters. With --all, returns all dead letters that exist now. If a replayed message fails again, its new dead
+ * Returns the given dead letters. With --all or --reason, returns the dead letters that exist now. If a replayed message fails again, its new dead
  * letter has a higher number and is not included.
  */
 async function* chosen(
@@ -131,19 +148,25 @@ async function* chosen(
 ): AsyncIterable<number> {
   checkChoice(sequences, options);
   yield* sequences;
-  if (!options.all) return;
+  if (sequences.length > 0) return;
   const last = (await gateway.streams()).find((known) => known.stream === stream)?.lastSequence ?? 0;
   for (let after = 0; ; ) {
     const page = await gateway.list(stream, after, PAGE);
-    const due = page.map(({ sequence }) => sequence).filter((sequence) => sequence <= last);
-    yield* due;
+    const due = page.filter(({ sequence }) => sequence <= last);
+    for (const letter of due) if (hasReason(letter, options.reason)) yield letter.sequence;
     if (due.length < PAGE) return;
-    after = due[due.length - 1] as number;
+    after = due.at(-1)!.sequence;
   }
 }
 
-function checkChoice(sequences: readonly number[], { all }: DlqOptions): void {
-  if (sequences.length > 0 === (all === true)) throw new UsageError('give the sequence numbers of the messages, or --all');
+/** A code selects only by code, because the text of another error can contain it. */
+function hasReason({ code, reason }: DeadLetterSummary, text = ''): boolean {
+  return isApiErrorCode(text) ? code === text : reason.includes(text);
+}
+
+function checkChoice(sequences: readonly number[], { all, reason }: DlqOptions): void {
+  if ([sequences.length, all, reason].filter(Boolean).length === 1) return;
+  throw new UsageError('give the sequence numbers of the messages, or --all, or --reason');
 }
 
 function say({ stdout }: CliContext, { json }: DlqOptions, outcome: Readonly<Record<string, number>>): void {
@@ -168,11 +191,11 @@ function letterTable(letters: readonly DeadLetterSummary[], options: DlqOptions,
   return tableFor(context, options, ['SEQUENCE', 'TIME', 'CODE', 'ATTEMPTS', 'SUBJECT', 'ID', 'REASON'], rows);
 }
 
-function describe({ headers, body, bytes, ...facts }: DeadLetter): string {
+function describe({ headers, body, bytes: _bytes, ...facts }: DeadLetter): string {
   const lines = Object.entries(facts).map(([name, value]) => `${name}: ${printable(String(value))}`);
   for (const [name, values] of Object.entries(headers))
     for (const value of values) lines.push(`header ${printable(name)}: ${printable(value)}`);
-  const text = body === null ? `(${formatSize(bytes)}, not kept)` : printableBody(Buffer.from(body, 'base64'));
+  const text = printableBody(Buffer.from(body, 'base64'));
   return `${lines.join('\n')}\n\n${text}\n`;
 }
 

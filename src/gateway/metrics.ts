@@ -108,7 +108,7 @@ const INGESTION: { readonly [K in Exclude<keyof IngestionCounts, 'inFlight'>]: r
   redelivered: ['redelivered', 'Messages received again.'],
   retried: ['retried', 'Failed attempts that are retried.'],
   deadLettered: ['dead_lettered', 'Messages stored in the dead-letter stream.'],
-  givenUp: ['given_up', 'Failed messages dropped without a dead-letter stream.'],
+  givenUp: ['given_up', 'Failed messages dropped because of deadLetter.drop.'],
 };
 
 /** Registers the metrics of the streams. */

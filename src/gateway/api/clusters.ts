@@ -31,6 +31,8 @@ export interface Clusters extends ClusterClient {
    * A made-up kind has no host either. So if a message has chosen the kind, check `Resolved.isKnown` too.
    */
   outage(names: CallNames): string | undefined;
+  /** Whether an actor of the kind has replied to this gateway without an error since this time, in ms of `performance.now`. */
+  hasConfirmed(names: CallNames, sinceMs: number): boolean;
   /** @param resolved is updated if the call has to wait until this process has joined the cluster of the kind */
   call(call: AnyCall, resolved?: Resolved): Promise<GrainReply>;
   tell(call: AnyCall, resolved?: Resolved): Promise<void>;

@@ -26,12 +26,14 @@ export interface DeadLetter {
   /** Error code of the last attempt. */
   readonly code: string;
   readonly reason: string;
+  /** `not-applied` if it is certain that no attempt reached the actor. */
+  readonly outcome: 'not-applied' | 'unknown';
   readonly attempts: number;
   /** Size of the body. */
   readonly bytes: number;
   readonly headers: Readonly<Record<string, readonly string[]>>;
-  /** Base64; null when the message was too large to store with its reason. */
-  readonly body: string | null;
+  /** Base64. */
+  readonly body: string;
 }
 
 /** Another body for a message that is replayed. */

@@ -21,6 +21,11 @@ export function filterOf({ filter, route }: StreamConfig): string {
   return filter ?? route.subject ?? '>';
 }
 
+/** The name of the dead-letter stream. Undefined if messages that cannot be handled are dropped. */
+export function deadLetterStreamOf({ stream, deadLetter }: StreamConfig): string | undefined {
+  return deadLetter?.drop ? undefined : (deadLetter?.stream ?? `${stream}_DLQ`);
+}
+
 /** Finds errors in each stream and conflicts between streams. */
 export function findStreamProblems(config: GatewayConfig): ConfigProblem[] {
   return inEach('streams', config.streams, (stream, index) => [...problemsOf(stream, config), ...conflictsOf(index, config.streams)]);
@@ -40,6 +45,8 @@ function* problemsOf(stream: StreamConfig, config: GatewayConfig): Iterable<Conf
     if (route[key as keyof RouteConfig] !== undefined) yield { key: `route.${key}`, message: `is not supported in a stream: ${why}` };
   }
   if (deadLetter?.stream === stream.stream) yield { key: 'deadLetter.stream', message: 'must be another stream' };
+  if (deadLetter?.drop && deadLetter.stream !== undefined)
+    yield { key: 'deadLetter.drop', ...withRemedy('contradicts deadLetter.stream', 'remove one of the two keys') };
   const { rate: _rate, inFlight: _inFlight, from: _from, errorReplies: _errorReplies, ...target } = route;
   try {
     const pattern = SubjectPattern.parse(filterOf(stream));
@@ -50,7 +57,8 @@ function* problemsOf(stream: StreamConfig, config: GatewayConfig): Iterable<Conf
 }
 
 function* conflictsOf(index: number, streams: readonly StreamConfig[]): Iterable<ConfigProblem> {
-  const { stream, durable, deadLetter } = streams[index] as StreamConfig;
+  const { stream, durable } = streams[index]!;
+  const letters = deadLetterStreamOf(streams[index]!);
   const first = streams.findIndex((other) => other.stream === stream && other.durable === durable);
   if (first < index) {
     yield {
@@ -58,10 +66,10 @@ function* conflictsOf(index: number, streams: readonly StreamConfig[]): Iterable
       message: `streams[${first}] has the same durable ${durable}: each of the two would get only some of the messages`,
     };
   }
-  if (deadLetter !== undefined && deadLetter.stream !== stream && streams.some((other) => other.stream === deadLetter.stream)) {
+  if (letters !== stream && streams.some((other) => other.stream === letters)) {
     yield {
       key: 'deadLetter.stream',
-      message: `${deadLetter.stream} is also in streams: dead letters would be handled again immediately`,
+      message: `${letters} is also in streams: dead letters would be handled again immediately`,
     };
   }
 }

@@ -1,6 +1,7 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
-import { inPlaceOf, notApplied, ProtogateError } from '../../common/errors.ts';
+import { notApplied, ProtogateError } from '../../common/errors.ts';
 import { InFlight } from '../../common/in-flight.ts';
+import { makeRoom } from '../../common/make-room.ts';
 import { within } from '../../common/waiting.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member/actor/index.ts';
 import { GrainError, withOutcomeOf } from '../../member/cluster/index.ts';
@@ -22,6 +23,7 @@ import {
   type WhereOptions,
 } from '../api/cluster-client.ts';
 import type { CallNames, Clusters, Resolved } from '../api/clusters.ts';
+import { MAX_KINDS } from '../api/max-kinds.ts';
 import { checkNameLengths } from '../api/name-length.ts';
 import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 import type { LimitsConfig } from '../config/index.ts';
@@ -32,7 +34,6 @@ import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
 import type { Outages } from './outages.ts';
 import { errorForApis } from './reply-errors.ts';
-import { KindUnresponsive, UnresponsiveKinds } from './unresponsive-kinds.ts';
 
 const EMPTY_TYPE = 'google.protobuf.Empty';
 const NO_BYTES = new Uint8Array(0);
@@ -57,7 +58,8 @@ export class GrainCaller implements Clusters {
   readonly #transcoder: Transcoder;
   readonly #limits: LimitsConfig;
   readonly #turns: Turns;
-  readonly #unresponsiveKinds = new UnresponsiveKinds();
+  /** When each kind has last confirmed a call, in ms of `performance.now`. By full name. */
+  readonly #confirmedMs = new Map<string, number>();
   readonly #waitingReplies = new ByteBudget(MAX_WAITING_BYTES);
   readonly #inFlight = new InFlight();
   /** Aborted by `stopWaiting`. */
@@ -90,6 +92,10 @@ export class GrainCaller implements Clusters {
 
   outage(names: CallNames): string | undefined {
     return this.#outages.of(names);
+  }
+
+  hasConfirmed(names: CallNames, sinceMs: number): boolean {
+    return (this.#confirmedMs.get(this.#catalog.resolve(names).kind ?? '') ?? Number.NEGATIVE_INFINITY) > sinceMs;
   }
 
   kinds(): readonly KindInfo[] {
@@ -169,7 +175,7 @@ export class GrainCaller implements Clusters {
   async #callActor(
     call: ActorCall,
     message: EncodedMessage,
-    { cluster: { root } }: Membership,
+    { cluster: { root }, dialect }: Membership,
     expectsReply: boolean,
   ): Promise<GrainReply> {
     const { actor } = call;
@@ -180,7 +186,12 @@ export class GrainCaller implements Clusters {
     }
     const reply = await root.requestAsync(target, message, this.#requestOptions(call));
     if (!(reply instanceof EncodedMessage)) throw new ProtogateError('GRAIN_FAILED', `${target} replied with a system message`);
-    if (call.ignoresReply) return this.#emptyReply(call);
+    if (call.ignoresReply) {
+      // Nobody else would see that the reply is an error.
+      const read = dialect.grain.readReply(reply.typeName, reply.data);
+      if ('error' in read) throw grainFailure(read.error, String(target));
+      return this.#emptyReply(call);
+    }
     const { typeName, data, serializerId } = reply;
     if (isSlowToConvert(data, call.accept)) return this.#convertInTurn(actor.address, typeName, data, serializerId, call.accept);
     return this.#convert(typeName, data, serializerId, call.accept);
@@ -250,17 +261,21 @@ export class GrainCaller implements Clusters {
       try {
         received = await membership.request(call.identity, kind, message, this.#requestOptions(call), this.#leaving.signal);
       } catch (error) {
-        throw expectsReply ? this.#checkKind(error, membership, kind, call) : error;
+        if (expectsReply && !isProgram && this.#isHung(error, membership, kind, call))
+          error.append('; its member replies, so the actor is busy or hung');
+        throw error;
       }
-      if (isProgram) this.#checkProgram(received, membership, kind, call);
-      this.#unresponsiveKinds.onReply(membership.name, kind);
       if (!(received instanceof EncodedMessage))
         throw new ProtogateError('GRAIN_FAILED', `${kind}/${call.identity} replied with a system message`);
       const reply = grain.readReply(received.typeName, received.data);
-      if ('error' in reply) throw withOutcomeOf(received, grainFailure(reply.error, `${kind}/${call.identity}`));
-      if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
+      // If a program does not reply, its actor replies with an error code such as TIMEOUT.
+      if ('error' in reply)
+        throw withOutcomeOf(received, (isProgram && errorForApis(reply.error)) || grainFailure(reply.error, `${kind}/${call.identity}`));
       const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
       this.#checkReplyType(method, messageType, call);
+      makeRoom(this.#confirmedMs, MAX_KINDS);
+      this.#confirmedMs.set(kind, performance.now());
+      if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
       const data = 'empty' in reply ? NO_BYTES : reply.data;
       if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
       return this.#convert(messageType, data, received.serializerId, call.accept);
@@ -282,23 +297,10 @@ export class GrainCaller implements Clusters {
     return grain.encodeCall(index, input, this.#transcoder.toProtobuf(input, contentType, body, isFromTemplate));
   }
 
-  /** If a program does not reply, its actor replies with an error code such as TIMEOUT. @throws ProtogateError with this code */
-  #checkProgram(received: unknown, membership: Membership, kind: string, call: GrainCall): void {
-    const reply = received instanceof EncodedMessage && membership.dialect.grain.readReply(received.typeName, received.data);
-    const error = reply && 'error' in reply && errorForApis(reply.error);
-    if (error) throw this.#checkKind(withOutcomeOf(received, error), membership, kind, call);
-  }
-
-  /** Replaces the error of a request by KindUnresponsive if no actor of the kind replies. */
-  #checkKind(error: unknown, membership: Membership, kind: string, call: GrainCall): unknown {
-    if (!(error instanceof ProtogateError) || error instanceof KindUnresponsive || error instanceof NotJoined) return error;
-    // Ignore the timeout if the deadline was shorter than the default: such a deadline can be too short for any actor.
-    const hadTime = this.#timeoutOf(call) >= this.#limits.requestTimeout;
-    if (error.code !== 'UNREACHABLE' && !(error.code === 'TIMEOUT' && hadTime)) return error;
-    if (error.code === 'TIMEOUT' && !membership.kinds.isProgram(kind) && membership.repliesFor(call.identity, kind))
-      error.append('; its member replies, so the actor is busy or hung');
-    if (!this.#unresponsiveKinds.onNoReply(membership.name, kind, call.identity)) return error;
-    return inPlaceOf(error, new KindUnresponsive(error.code, `${error.message}; no actor of ${kind} replies`, { cause: error }));
+  /** A deadline that is shorter than the default can be too short for any actor. */
+  #isHung(error: unknown, membership: Membership, kind: string, call: GrainCall): error is ProtogateError {
+    const isLate = error instanceof ProtogateError && error.code === 'TIMEOUT' && this.#timeoutOf(call) >= this.#limits.requestTimeout;
+    return isLate && membership.repliesFor(call.identity, kind);
   }
 
   #requestOptions(call: CallBase & { readonly method?: string }) {

@@ -5,7 +5,6 @@ import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member
 import { toApiError } from '../api/api-error.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
-import { KindUnresponsive } from './unresponsive-kinds.ts';
 
 // An error has three forms: the reply of a program, the error reply of its actor, and the error for a caller of the NATS or HTTP API.
 
@@ -25,6 +24,9 @@ type ErrorBody = Readonly<Partial<Record<(typeof KEYS)[number] | 'refused', unkn
 export function requestName(subject: string, replySubject: string): string {
   return `${subject} ${replySubject}`;
 }
+
+/** The gateway that hosts a program cannot reach this program, NATS or the bucket. The program itself cannot cause this error. */
+export class ProgramUnavailable extends ProtogateError {}
 
 /** Returns the error in the reply of a program. Undefined if the reply is not an error. */
 export function errorInReply({ headers, data, subject: replySubject }: Message, subject: string): GrainError | undefined {
@@ -62,8 +64,7 @@ export function errorForMembers(thrown: unknown): GrainErrorInfo {
 export function errorForApis({ reason, message, metadata: { retryable } }: GrainErrorInfo): ProtogateError | undefined {
   if (!isApiErrorCode(reason) || reason === 'INTERNAL') return undefined;
   const text = withoutReason(message, reason);
-  // The program, NATS or the bucket is not available. A stream must then pause, and not count a failed delivery.
-  if (reason === 'UNREACHABLE' && !text.startsWith(FROM_PROGRAM)) return new KindUnresponsive(reason, text);
+  if (reason === 'UNREACHABLE' && !text.startsWith(FROM_PROGRAM)) return new ProgramUnavailable(reason, text);
   return new ProtogateError(reason, text, retryable === undefined ? {} : { retryable: retryable === 'true' });
 }
 

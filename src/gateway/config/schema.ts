@@ -292,8 +292,11 @@ const stream = z.strictObject({
   maxDeliver: count().describe('Maximum attempts per message').prefault(5),
   backoff: z.array(duration()).describe('Delays between attempts; the last delay repeats').prefault(['1s', '5s', '30s']),
   deadLetter: z
-    .strictObject({ stream: streamName().describe('Dead-letter stream; created if missing') })
-    .describe('Stores messages that cannot be handled; default: such messages are logged and dropped')
+    .strictObject({
+      stream: streamName().describe('Dead-letter stream; created if missing; default: the name of the stream and _DLQ').exactOptional(),
+      drop: z.boolean().describe('Log and drop such messages instead of storing them; default: false').exactOptional(),
+    })
+    .describe('What happens to messages that cannot be handled; default: they are stored')
     .exactOptional(),
 });
 

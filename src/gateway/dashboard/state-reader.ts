@@ -2,6 +2,7 @@ import { VERSION } from '../../common/version.ts';
 import { addressOf } from '../../member/cluster/index.ts';
 import type { ClusterClient } from '../api/cluster-client.ts';
 import type { PartStatus, ReadinessReport } from '../api/readiness.ts';
+import { deadLetterStreamOf } from '../checks/streams.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { GatewayConfig, LoadedConfig } from '../config/index.ts';
 import { describeConfig } from '../config/print.ts';
@@ -143,13 +144,15 @@ export class StateReader {
     return (
       ingestions &&
       Promise.all(
-        ingestions.map(async ({ config: { stream, durable, deadLetter }, ingestion }) => {
+        ingestions.map(async ({ config, ingestion }) => {
+          const { stream, durable } = config;
+          const deadLetterStream = deadLetterStreamOf(config);
           const info = await ingestion.info().catch(() => undefined);
           const { redelivered, acked, deadLettered } = ingestion.counts();
           return {
             ...{ stream, durable, redelivered, acked, deadLettered },
             ...(info && { pending: info.num_pending, unacknowledged: info.num_ack_pending }),
-            ...(deadLetter && { deadLetterStream: deadLetter.stream }),
+            ...(deadLetterStream && { deadLetterStream }),
           };
         }),
       )

@@ -5,7 +5,7 @@ import { toError } from '../../common/errors.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { formatSize } from '../../common/units.ts';
 import { within } from '../../common/waiting.ts';
-import { filterOf } from '../checks/streams.ts';
+import { deadLetterStreamOf, filterOf } from '../checks/streams.ts';
 import type { NatsConfig, StreamConfig } from '../config/index.ts';
 import { natsErrorCode, toNatsError } from '../nats/client/errors.ts';
 import type { JetStreamManager } from '../nats/client/jetstream.ts';
@@ -190,7 +190,7 @@ function examineCredentials(nats: NatsConfig | undefined): readonly Finding[] {
 }
 
 async function findDeadLetters({ nats, config }: Subject): Promise<readonly Finding[]> {
-  const names = config.streams.flatMap(({ deadLetter }) => deadLetter?.stream ?? []);
+  const names = config.streams.flatMap((stream) => deadLetterStreamOf(stream) ?? []);
   if (names.length === 0) throw new NotChecked('the configuration contains no dead-letter stream');
   if (nats?.client === undefined) throw new NotChecked('not connected to NATS');
   const queue = new DeadLetterQueue({ connection: nats, streams: new Map(names.map((name) => [name, []])), logger: silentLogger });

@@ -1,6 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { tableText } from '../../common/excerpt.ts';
-import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import type { Correction, DeadLetter, DeadLetterStream, DeadLetterSummary, DeadLetters } from '../api/dead-letters.ts';
@@ -24,15 +23,17 @@ import {
   type StreamMessage,
   type StreamPublishOptions,
 } from '../nats/client/jetstream.ts';
+import type { Headers, Message } from '../nats/client/message.ts';
 import {
   deadLetterHeaders,
   deadLetterId,
   type Failure,
   isReplayable,
-  markBodyOmitted,
+  originalHeaders,
   readDeadLetter,
   replayHeaders,
 } from './dead-letter.ts';
+import { joinLetter, partsIdOf, splitLetter } from './dead-letter-parts.ts';
 import { limitLossesOf } from './durability.ts';
 import { originsOf, takesSubject } from './stream-subjects.ts';
 
@@ -55,6 +56,9 @@ const MAX_LISTS_AND_REPLAYS = 4;
 const MAX_WAITING = 64;
 /** Maximum length of a text in a list, in characters. Any client that can write to the stream chooses the texts. */
 const MAX_TEXT = 1000;
+/** The same client chooses the number of parts. A NATS server accepts at most 64 MiB in one message. */
+const MAX_LETTER_BYTES = 128 * 1024 ** 2;
+const MAX_PART_BYTES = 512 * 1024;
 /**
  * Deduplication time of a new dead-letter stream. If a gateway crashes between storing and acknowledging a message, the same dead letter is
  * stored again later. The stream then drops the second copy.
@@ -90,40 +94,60 @@ export class DeadLetterQueue implements DeadLetters {
       throw thrown;
     });
     if (found === undefined) return this.#create(manager, stream, source);
-    this.#warnOfLimits(found);
-    const subject = subjectOf(stream, source.config.name);
-    if (takesSubject(found, subject)) return;
+    if (found.config.retention === 'interest') {
+      const remedy = 'name another stream in deadLetter.stream';
+      throw new ProtogateError('CONFIG_INVALID', `${stream} confirms and drops messages while it has no consumer (retention: interest)`, {
+        remedy,
+      });
+    }
+    this.#warnOfLimits(found, source);
+    const letters = subjectOf(stream, source.config.name);
+    const subject = [letters, `${letters}.part`].find((each) => !takesSubject(found, each));
+    if (subject === undefined) return;
     const advice = `add ${subjectOf(stream, '>')} to its subjects (nats stream edit ${stream} --subjects …)`;
     throw new ProtogateError('CONFIG_INVALID', `the dead-letter stream ${stream} does not accept ${subject}: ${advice}`);
   }
 
-  /** Resolves when the server has stored the letter, otherwise rejects. Recreates a deleted stream for the next attempt. */
-  async store(stream: string, message: StreamMessage, failure: Failure): Promise<void> {
-    const headers = deadLetterHeaders(message, failure);
-    const msgID = deadLetterId(message, failure.durable);
-    const publish = (body: Uint8Array) => this.#publish(stream, subjectOf(stream, message.info.stream), body, { headers, msgID });
+  /** Resolves when the server has stored the whole letter, otherwise rejects. Recreates a deleted stream for the next attempt. */
+  async store(stream: string, message: StreamMessage, durable: string, failure: Failure): Promise<PublishAck> {
+    const source = message.info.stream;
+    const subject = subjectOf(stream, source);
+    const msgID = deadLetterId(message, durable);
+    const publish = (body: Uint8Array, headers: Headers) => this.#publish(stream, subject, body, { headers, msgID });
+    // The library adds to the headers that it sends.
+    const letterHeaders = () => deadLetterHeaders(message, durable, failure);
     try {
-      await publish(message.data);
+      return await publish(message.data, letterHeaders());
     } catch (thrown) {
-      if (hasNoStream(thrown)) await this.ensure(stream, await (await this.#manager()).streams.info(message.info.stream));
-      if (!isTooLarge(thrown)) throw thrown;
-      const { streamSequence } = message.info;
-      const text = 'storing a dead letter without its body: with the added headers it exceeds the limit of the server';
-      const fields = { stream, source: message.info.stream, sequence: streamSequence, bytes: message.data.length };
-      limited(this.#options.logger, 'dead letter body', stream)?.error(fields, text);
-      markBodyOmitted(headers, message.data.length);
-      await publish(new Uint8Array(0));
+      if (hasNoStream(thrown)) await this.ensure(stream, await (await this.#manager()).streams.info(source));
+      if (!isRefusal(thrown)) throw thrown;
+    }
+    const { id, summary, parts } = splitLetter(letterHeaders(), message.data, await this.#maxMessageBytes(stream));
+    let isUsed = false;
+    try {
+      for (const part of parts) await this.#publish(stream, `${subject}.${id}`, part, {});
+      // Without a reply, the summary may be stored.
+      isUsed = true;
+      const stored = await publish(new Uint8Array(0), summary);
+      isUsed = !stored.duplicate;
+      return stored;
+    } catch (thrown) {
+      if (isRefusal(thrown)) isUsed = false;
+      throw thrown;
+    } finally {
+      if (!isUsed) await this.#deleteParts(stream, id);
     }
   }
 
-  async streams(): Promise<readonly DeadLetterStream[]> {
-    return Promise.all(
-      [...this.#options.streams].map(async ([stream, sources]) => {
-        const info = await this.#ifStreamExists(this.#request((manager) => manager.streams.info(stream)));
-        const { messages, bytes, last_seq } = info?.state ?? { messages: 0, bytes: 0, last_seq: 0 };
-        return { stream, sources, messages, bytes, lastSequence: last_seq };
-      }),
-    );
+  streams(): Promise<readonly DeadLetterStream[]> {
+    return Promise.all([...this.#options.streams.keys()].map((stream) => this.#describe(stream)));
+  }
+
+  /** Returns the message of a dead letter, as a replay would publish it. @throws the errors of `read` */
+  async messageOf(stream: string, sequence: number): Promise<{ readonly letter: DeadLetterSummary; readonly message: Message }> {
+    const stored = await this.#get(stream, sequence);
+    const letter = readDeadLetter({ ...stored, data: new Uint8Array(0) });
+    return { letter, message: { subject: letter.subject, data: stored.data, headers: replayHeaders(stored, stream, false) } };
   }
 
   async list(stream: string, after: number, limit: number, signal?: AbortSignal): Promise<readonly DeadLetterSummary[]> {
@@ -132,7 +156,7 @@ export class DeadLetterQueue implements DeadLetters {
       const listed: DeadLetterSummary[] = [];
       for (let next = after + 1; listed.length < limit; ) {
         signal?.throwIfAborted();
-        const stored = await this.#find(stream, next, true);
+        const stored = await this.#find(stream, next, subjectOf(stream, '*'));
         if (stored === undefined) break;
         listed.push(summaryOf(readDeadLetter(stored)));
         next = stored.seq + 1;
@@ -151,14 +175,12 @@ export class DeadLetterQueue implements DeadLetters {
 
   async #replay(stream: string, sequence: number, correction: Correction | undefined): Promise<void> {
     const stored = await this.#get(stream, sequence);
-    const { subject, body, stream: source } = readDeadLetter(stored);
-    if (body === null && correction === undefined)
+    const { subject, stream: source } = readDeadLetter(stored);
+    if (!isReplayable(stored))
       throw new ProtogateError(
         'BAD_REQUEST',
-        `dead letter ${sequence} cannot be replayed: it was stored without its body, which was too large; send a smaller one`,
+        `dead letter ${sequence} cannot be replayed: its headers could not be read, or its body is missing`,
       );
-    if (!isReplayable(stored))
-      throw new ProtogateError('BAD_REQUEST', `dead letter ${sequence} cannot be replayed: its headers could not be read`);
     // A client that may write to the dead-letter stream must not choose where the gateway publishes.
     if (!this.#options.streams.get(stream)?.includes(source))
       throw new ProtogateError('BAD_REQUEST', `dead letter ${sequence} names the stream ${source}, which this gateway does not ingest`);
@@ -168,31 +190,34 @@ export class DeadLetterQueue implements DeadLetters {
         `dead letter ${sequence} cannot be replayed: its subject ${subject} is reserved for the server`,
       );
     const target = await this.#targetOf(source, subject);
-    const publish = (newId: boolean, more: Partial<StreamPublishOptions> = {}) =>
-      this.#request(() =>
-        this.#publish(target, subject, correction?.body ?? stored.data, {
-          headers: replayHeaders(stored, stream, newId, correction),
-          ...more,
-        }),
-      );
-    // The message goes to a stream that `source` copies. When `source` copies it, the server silently drops duplicates, and messages whose
-    // headers expect another stream. So send a new id and no expected stream.
-    if (target !== source) await publish(true, { expect: {} });
-    // If the message still has its original id, the server drops it within the duplicate window of the stream. Then publish it again with a
-    // new id.
-    else if ((await publish(false)).duplicate) await publish(true);
+    const publish = (headers: Headers, more: Partial<StreamPublishOptions> = {}) =>
+      this.#request(() => this.#publish(target, subject, correction?.body ?? stored.data, { headers, ...more }));
+    const headersOf = (newId: boolean) => replayHeaders(stored, stream, newId, correction);
+    try {
+      // The message goes to a stream that `source` copies. When `source` copies it, the server silently drops duplicates, and messages whose
+      // headers expect another stream. So send a new id and no expected stream.
+      if (target !== source) await publish(headersOf(true), { expect: {} });
+      // If the message still has its original id, the server drops it within the duplicate window of the stream. Then publish it again with
+      // a new id.
+      else if ((await publish(headersOf(false))).duplicate) await publish(headersOf(true));
+    } catch (thrown) {
+      if (!isTooLarge(thrown) || correction !== undefined || target !== source) throw thrown;
+      // The message has fitted once, without the headers of a replay.
+      if ((await publish(originalHeaders(stored), { expect: {} })).duplicate) throw droppedAsDuplicate(sequence, target);
+    }
     // Returns false when another client replayed the message at the same time. That is not an error.
-    await this.#delete(stream, sequence);
+    await this.#delete(stream, stored);
   }
 
   async remove(stream: string, sequence: number): Promise<void> {
-    this.#checkName(stream);
-    if (!(await this.#delete(stream, sequence))) throw notFound(stream, sequence);
+    if (!(await this.#delete(stream, await this.#getHead(stream, sequence)))) throw notFound(stream, sequence);
   }
 
   async purge(stream: string): Promise<number> {
     this.#checkName(stream);
-    return (await this.#ifStreamExists(this.#request((manager) => manager.streams.purge(stream))))?.purged ?? 0;
+    const { messages } = await this.#describe(stream);
+    await this.#ifStreamExists(this.#request((manager) => manager.streams.purge(stream)));
+    return messages;
   }
 
   /** Returns the stream to replay a message to: its own stream, or the stream that it was copied from. */
@@ -200,7 +225,7 @@ export class DeadLetterQueue implements DeadLetters {
     const found = await this.#ifStreamExists(this.#request((manager) => manager.streams.info(stream)));
     if (found === undefined || takesSubject(found, subject)) return stream;
     const origins = originsOf(found);
-    if (origins.length === 0) throw notAccepted(stream, subject);
+    if (origins.length === 0) throw new ProtogateError('BAD_REQUEST', notAccepted(stream, subject).message);
     const candidates = await this.#request((manager) => manager.streams.names(subject).next());
     const target = candidates.find((name) => origins.includes(name));
     if (target !== undefined) return target;
@@ -208,23 +233,46 @@ export class DeadLetterQueue implements DeadLetters {
     throw new ProtogateError('BAD_REQUEST', text);
   }
 
-  #warnOfLimits({ config }: StreamInfo): void {
+  #warnOfLimits({ config }: StreamInfo, { config: source }: StreamInfo): void {
     const { name } = config;
     const losses = [...limitLossesOf(config)];
+    if (config.num_replicas < source.num_replicas) losses.push(`it has fewer replicas than ${source.name}`);
+    if (config.storage === 'memory' && source.storage === 'file') losses.push(`it is in memory, unlike ${source.name}`);
     if (losses.length > 0 && !this.#checkedLimits.has(name))
       this.#options.logger.warn({ stream: name }, `the dead-letter stream ${name} has limits: ${losses.join('; ')}`);
     this.#checkedLimits.add(name);
   }
 
+  async #describe(stream: string): Promise<DeadLetterStream> {
+    // Parts have longer subjects.
+    const letters = { subjects_filter: subjectOf(stream, '*') };
+    const info = await this.#ifStreamExists(this.#request((manager) => manager.streams.info(stream, letters)));
+    const { subjects = {}, bytes = 0, last_seq: lastSequence = 0 } = info?.state ?? {};
+    const messages = Object.values(subjects).reduce((sum, count) => sum + count, 0);
+    return { stream, sources: this.#options.streams.get(stream) ?? [], messages, bytes, lastSequence };
+  }
+
+  async #maxMessageBytes(stream: string): Promise<number> {
+    const { config } = await (await this.#manager()).streams.info(stream);
+    const limits = [MAX_PART_BYTES, config.max_msg_size, this.#options.connection.client?.info?.max_payload ?? 0];
+    return Math.min(...limits.filter((limit) => limit > 0));
+  }
+
   async #create(manager: JetStreamManager, stream: string, { config }: StreamInfo): Promise<void> {
-    await manager.streams.add({
-      name: stream,
-      subjects: [subjectOf(stream, '>')],
-      storage: config.storage,
-      num_replicas: config.num_replicas,
-      discard: 'new',
-      duplicate_window: nanos(DUPLICATE_WINDOW_MS),
-    });
+    const { storage, num_replicas, placement } = config;
+    const subjects = [subjectOf(stream, '>')];
+    try {
+      await manager.streams.add({
+        ...{ name: stream, subjects, storage, num_replicas, ...(placement && { placement }) },
+        ...{ discard: 'new', duplicate_window: nanos(DUPLICATE_WINDOW_MS) },
+      });
+    } catch (cause) {
+      const remedy = `correct this, or create it yourself with the subjects ${subjects}`;
+      throw new ProtogateError('UNREACHABLE', `the stream ${stream} cannot be created (${toNatsError(cause).message})`, {
+        cause,
+        remedy,
+      });
+    }
     this.#options.logger.info(
       { stream, storage: config.storage, replicas: config.num_replicas },
       `created the dead-letter stream ${stream}`,
@@ -243,26 +291,53 @@ export class DeadLetterQueue implements DeadLetters {
   }
 
   /** Returns false if the dead letter does not exist. */
-  async #delete(stream: string, sequence: number): Promise<boolean> {
+  async #delete(stream: string, stored: StoredMessage): Promise<boolean> {
+    const { seq: sequence } = stored;
     try {
-      return await this.#request((manager) => manager.streams.deleteMessage(stream, sequence, false));
+      await this.#request((manager) => manager.streams.deleteMessage(stream, sequence, false));
+      await this.#deleteParts(stream, partsIdOf(stored));
+      return true;
     } catch (thrown) {
       // If the message does not exist, the server can reply with different errors. So check whether the message exists.
-      if (jetstreamErrorCode(thrown) !== undefined && (await this.#find(stream, sequence, false)) === undefined) return false;
+      if (jetstreamErrorCode(thrown) !== undefined && (await this.#find(stream, sequence)) === undefined) return false;
       throw thrown;
     }
   }
 
   async #get(stream: string, sequence: number): Promise<StoredMessage> {
-    this.#checkName(stream);
-    const stored = await this.#find(stream, sequence, false);
-    if (stored === undefined) throw notFound(stream, sequence);
-    return stored;
+    const stored = await this.#getHead(stream, sequence);
+    const id = partsIdOf(stored);
+    if (id === undefined) return stored;
+    const parts: Uint8Array[] = [];
+    for (let next = 1, bytes = 0; bytes <= MAX_LETTER_BYTES; ) {
+      const part = await this.#find(stream, next, subjectOf(stream, `*.${id}`));
+      if (part === undefined) break;
+      parts.push(part.data);
+      bytes += part.data.length;
+      next = part.seq + 1;
+    }
+    const whole = joinLetter(stored, parts);
+    if (whole !== undefined) return whole;
+    throw new ProtogateError('BAD_REQUEST', `a part of dead letter ${sequence} was removed from ${stream}, for example by its limits`);
   }
 
-  /** Returns the dead letter with the sequence. With `orNext`, returns the next dead letter if this sequence does not exist. */
-  async #find(stream: string, seq: number, orNext: boolean): Promise<StoredMessage | undefined> {
-    const query = orNext ? { seq, next_by_subj: '>' } : { seq };
+  /** Never rejects. Parts without a summary only take up space. */
+  async #deleteParts(stream: string, id: string | undefined): Promise<void> {
+    if (id === undefined) return;
+    await this.#request((manager) => manager.streams.purge(stream, { filter: subjectOf(stream, `*.${id}`) })).catch(() => {});
+  }
+
+  /** Returns a dead letter or its summary, but never a part. */
+  async #getHead(stream: string, sequence: number): Promise<StoredMessage> {
+    this.#checkName(stream);
+    const stored = await this.#find(stream, sequence);
+    if (stored?.subject.split('.').length === 3) return stored;
+    throw notFound(stream, sequence);
+  }
+
+  /** Returns the message with the sequence. With a pattern, returns the first message from this sequence on that matches it. */
+  async #find(stream: string, seq: number, pattern?: string): Promise<StoredMessage | undefined> {
+    const query = pattern === undefined ? { seq } : { seq, next_by_subj: pattern };
     try {
       const stored = await this.#reads.run(() =>
         this.#ifStreamExists(this.#request((manager) => manager.streams.getMessage(stream, query))),
@@ -323,6 +398,17 @@ function notAccepted(stream: string, subject: string, cause?: unknown): Protogat
 /** True when no stream accepts the subject. */
 function hasNoStream(thrown: unknown): boolean {
   return thrown instanceof ProtogateError && natsErrorCode(thrown.cause) === 'NO_RESPONDERS';
+}
+
+function droppedAsDuplicate(sequence: number, stream: string): ProtogateError {
+  const remedy = 'replay it again after the duplicate window of the stream, by default 2 minutes';
+  return new ProtogateError('BAD_REQUEST', `${stream} has dropped dead letter ${sequence} as a duplicate`, { remedy });
+}
+
+/** True when the message is certainly not stored, and its content may be the cause. */
+function isRefusal(thrown: unknown): boolean {
+  if (thrown instanceof ProtogateError) return thrown.code === 'TOO_LARGE' || thrown.code === 'BAD_REQUEST';
+  return natsErrorCode(thrown) === 'JETSTREAM';
 }
 
 function isTooLarge(thrown: unknown): boolean {

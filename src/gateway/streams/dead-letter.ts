@@ -1,6 +1,7 @@
 import type { ProtogateError } from '../../common/errors.ts';
+import { excerpt } from '../../common/excerpt.ts';
 import type { Correction, DeadLetter } from '../api/dead-letters.ts';
-import { headerProblem } from '../nats/client/header-decoder.ts';
+import { headerProblem, rawHeadersOf } from '../nats/client/header-decoder.ts';
 import type { StoredMessage, StreamMessage } from '../nats/client/jetstream.ts';
 import { createHeaders, type Headers } from '../nats/client/message.ts';
 import { printable } from '../nats/printable.ts';
@@ -11,6 +12,10 @@ const NATS_ID = 'Nats-Msg-Id';
 const PREFIX = 'Dead-Letter-';
 /** Why the original headers are missing. */
 const UNREAD = `${PREFIX}Unread-Headers`;
+/** The size of a body that is stored in parts. */
+export const BYTES = `${PREFIX}Bytes`;
+/** Maximum length of a text in a summary, in characters. */
+const MAX_SUMMARY_TEXT = 100;
 
 /**
  * Returns the message id that the grain gets. It is the same for every delivery. A replayed message keeps its first id. Other messages have the id
@@ -23,20 +28,24 @@ export function messageIdOf(headers: Headers | undefined, stream: string, sequen
 
 /** Why a message could not be handled. */
 export interface Failure {
-  readonly durable: string;
   readonly error: ProtogateError;
+  /** Of all attempts together. */
+  readonly outcome: ProtogateError['outcome'];
   readonly attempts: number;
 }
 
 /**
  * Returns the headers of a dead letter: the original headers, and `Dead-Letter-…`. Original `Nats-…` headers are renamed, because the server would
- * interpret them. If one of the original headers cannot be read, all original headers are omitted.
+ * interpret them. If one of the original headers cannot be read, all of them are kept as one text in base64.
  */
-export function deadLetterHeaders(message: StreamMessage, { durable, error, attempts }: Failure): Headers {
+export function deadLetterHeaders(message: StreamMessage, durable: string, { error, outcome, attempts }: Failure): Headers {
   const { info, subject } = message;
   const headers = createHeaders();
   const problem = headerProblem(message.headers);
-  if (problem !== undefined) headers.set(UNREAD, printable(problem));
+  if (problem !== undefined) {
+    headers.set(UNREAD, printable(problem));
+    headers.set(`${PREFIX}Raw-Headers`, Buffer.from(rawHeadersOf(message.headers)).toString('base64'));
+  }
   for (const [name, values] of (problem === undefined && message.headers) || []) {
     if (name.toLowerCase().startsWith(PREFIX.toLowerCase())) continue;
     for (const value of values) headers.append(isNatsHeader(name) ? `${PREFIX}${name}` : name, value);
@@ -49,6 +58,7 @@ export function deadLetterHeaders(message: StreamMessage, { durable, error, atte
     Id: printable(messageIdOf(message.headers, info.stream, info.streamSequence)),
     Code: error.code,
     Reason: printable(error.textForCaller),
+    Outcome: outcome,
     Attempts: attempts,
     Time: new Date(Math.floor(info.timestampNanos / 1e6)).toISOString(),
   };
@@ -64,16 +74,16 @@ export function deadLetterId({ info }: StreamMessage, durable: string): string {
   return `${info.stream}/${durable}/${info.streamSequence}@${info.timestampNanos}`;
 }
 
-/** Marks a letter that is stored without its body. */
-export function markBodyOmitted(headers: Headers, bytes: number): void {
-  headers.set(`${PREFIX}Omitted-Bytes`, String(bytes));
+/** Returns the headers that a list shows, with short values. */
+export function summaryHeaders(headers: Headers): (readonly [name: string, value: string])[] {
+  const names = ['Stream', 'Durable', 'Sequence', 'Subject', 'Id', 'Code', 'Reason', 'Outcome', 'Attempts', 'Time'];
+  return names.map((name) => [`${PREFIX}${name}`, excerpt(headers.get(`${PREFIX}${name}`), MAX_SUMMARY_TEXT)]);
 }
 
 export function readDeadLetter({ seq, time, header, data }: StoredMessage): DeadLetter {
   const detail = (name: string) => header?.get(`${PREFIX}${name}`) ?? '';
   // fromEntries, because a publisher can name a header `__proto__`.
   const headers = Object.fromEntries([...(header ?? [])].filter(([name]) => !name.startsWith(PREFIX) && !isNatsHeader(name)));
-  const omitted = detail('Omitted-Bytes');
   return {
     sequence: seq,
     time: time.toISOString(),
@@ -85,23 +95,30 @@ export function readDeadLetter({ seq, time, header, data }: StoredMessage): Dead
     id: detail('Id'),
     code: detail('Code'),
     reason: detail('Reason'),
+    outcome: detail('Outcome') === 'not-applied' ? 'not-applied' : 'unknown',
     attempts: Number(detail('Attempts')),
-    bytes: omitted === '' ? data.length : Number(omitted),
+    bytes: Number(header.get(BYTES) || data.length),
     headers,
-    body: omitted === '' ? Buffer.from(data).toString('base64') : null,
+    body: Buffer.from(data).toString('base64'),
   };
 }
 
-/** Returns false if the original headers are missing, because the replayed message would be a different message without them. */
+/** Returns false if a part of the message is missing, because the replayed message would be a different message. */
 export function isReplayable({ header }: StoredMessage): boolean {
-  return !header?.has(UNREAD);
+  // Earlier versions stored a large message without its body.
+  return !header.has(UNREAD) && !header.has(`${PREFIX}Omitted-Bytes`);
 }
 
 /**
  * Returns the headers of the replayed message. If `newId` is true, the message gets a new `Nats-Msg-Id`: with the original one, the server
  * would drop the message as a duplicate.
  */
-export function replayHeaders({ header, seq }: StoredMessage, deadLetterStream: string, newId: boolean, correction?: Correction): Headers {
+export function replayHeaders(
+  { header, seq, time }: StoredMessage,
+  deadLetterStream: string,
+  newId: boolean,
+  correction?: Correction,
+): Headers {
   const headers = createHeaders();
   for (const [name, values] of header ?? []) {
     if (name.startsWith(PREFIX) || isNatsHeader(name) || (correction && /^content-/i.test(name))) continue;
@@ -111,8 +128,19 @@ export function replayHeaders({ header, seq }: StoredMessage, deadLetterStream: 
   const original = header?.get(`${PREFIX}${NATS_ID}`) ?? '';
   // Use `Dead-Letter-Id` only if both other ids are missing, because it can contain a truncated id.
   headers.set(MESSAGE_ID, header?.get(MESSAGE_ID) || original || header?.get(`${PREFIX}Id`) || '');
-  if (newId) headers.set(NATS_ID, `${original}@${deadLetterStream}:${seq}`);
+  // With the time, because a recreated dead-letter stream has the same sequences.
+  if (newId) headers.set(NATS_ID, `${original}@${deadLetterStream}:${seq}@${time.getTime()}`);
   else if (original !== '') headers.set(NATS_ID, original);
+  return headers;
+}
+
+/** Returns only the headers that the publisher has sent, for a message that has no room for others. */
+export function originalHeaders({ header }: StoredMessage): Headers {
+  const headers = createHeaders();
+  for (const [name, values] of header) {
+    const original = name === `${PREFIX}${NATS_ID}` ? NATS_ID : name;
+    if (!original.startsWith(PREFIX) && !isNatsHeader(name)) for (const value of values) headers.append(original, value);
+  }
   return headers;
 }
 

@@ -1,6 +1,7 @@
 import type { ApiError } from '../../common/errors.ts';
 import type { AnyCall } from '../api/cluster-client.ts';
 import type { StreamMessage } from '../nats/client/jetstream.ts';
+import { shortNameOf } from '../schemas/schema-source.ts';
 import { KeyQueues } from './key-queues.ts';
 
 /** A message in flight: delivered by the server, and neither acknowledged nor returned yet. */
@@ -13,6 +14,10 @@ export interface Delivery {
   call: AnyCall | undefined;
   /** Attempts started so far. In an unordered stream the server counts them, including those before a crash. */
   attempts: number;
+  /** When the previous attempt of this delivery failed, in ms of `performance.now`. */
+  failedMs: number | undefined;
+  /** Whether an earlier attempt may have reached the actor. */
+  mayBeApplied: boolean;
   /** True after the message was given to the scheduler. */
   isScheduled: boolean;
   /** The call is in progress, or the message is being dead-lettered. */
@@ -33,8 +38,8 @@ export interface DeliverySchedulerOptions {
   readonly ordered: boolean;
   /** False while no delivery may start. */
   readonly canStart: () => boolean;
-  /** Makes the call. Dead-letters a message with a `skipReason`, and parses a message without a `call` again. */
-  readonly start: (delivery: Delivery) => void;
+  /** Makes the call. Dead-letters a message with a `skipReason`. */
+  readonly start: (delivery: Delivery, call: AnyCall) => void;
 }
 
 /**
@@ -106,10 +111,10 @@ export class DeliveryScheduler {
 
   #startIfPossible(delivery: Delivery): void {
     const { key, call, message, isActive, isStale, retryTimer, skipReason } = delivery;
-    if (isActive || isStale || retryTimer !== undefined || !this.#options.canStart()) return;
+    if (call === undefined || isActive || isStale || retryTimer !== undefined || !this.#options.canStart()) return;
     if (key !== undefined && this.#queues.head(key) !== delivery) return;
     const { length } = message.data;
-    if (call !== undefined && skipReason === undefined) {
+    if (skipReason === undefined) {
       // A body above the limit starts when no other call is in progress.
       if (this.#activeBytes > 0 && this.#activeBytes + length > MAX_ACTIVE_BYTES) {
         this.#overBudget.push(delivery);
@@ -117,11 +122,12 @@ export class DeliveryScheduler {
       }
       this.#activeBytes += length;
     }
-    this.#options.start(delivery);
+    this.#options.start(delivery, call);
   }
 }
 
 function keyOf(call: AnyCall): string {
-  if ('kind' in call) return `${call.kind}/${call.identity}`;
+  // `Order` and `shop.Order` can be the same kind.
+  if ('kind' in call) return `${shortNameOf(call.kind)}/${call.identity}`;
   return 'actor' in call ? `${call.actor.address}/${call.actor.id}` : call.topic;
 }

@@ -13,8 +13,6 @@ export interface DurableOptions {
   readonly filter: string;
   /** Maximum number of unacknowledged messages, for all gateways that share the durable. */
   readonly maxInFlight: number;
-  /** Maximum attempts of the gateway. The server must allow more deliveries than this. */
-  readonly maxDeliver: number;
 }
 
 /** The current state of a durable consumer. */
@@ -129,7 +127,7 @@ async function findOrCreate(manager: JetStreamManager, { stream, durable, filter
 }
 
 /** Why an existing durable cannot be used. */
-function problemOf({ config }: ConsumerInfo, { filter, maxDeliver }: DurableOptions, stream: StreamInfo): Problem | undefined {
+function problemOf({ config }: ConsumerInfo, { filter }: DurableOptions, stream: StreamInfo): Problem | undefined {
   if (config.deliver_subject !== undefined)
     return withRemedy('is a push consumer, but the gateway needs a pull consumer', 'use another durable name');
   if (config.ack_policy !== 'explicit')
@@ -143,12 +141,12 @@ function problemOf({ config }: ConsumerInfo, { filter, maxDeliver }: DurableOpti
   const { max_ack_pending = 0, max_deliver = -1, max_batch = 0, max_expires = 0 } = config;
   if (max_ack_pending < 0)
     return withRemedy('has no limit for messages in flight (max_ack_pending -1)', 'set one, or memory usage is unlimited');
-  if (max_deliver > 0 && max_deliver <= maxDeliver) {
+  // Each restart of a gateway can add a delivery. After the last one, the server skips the message, and nobody stores a dead letter.
+  if (max_deliver > 0)
     return withRemedy(
       `stops after ${max_deliver} deliveries (max_deliver)`,
-      `it must allow more than maxDeliver ${maxDeliver} of the stream, or messages are lost`,
+      'set it to -1, or messages are lost. maxDeliver limits the attempts',
     );
-  }
   // The server rejects larger pulls, and the library retries them silently.
   if (max_batch > 0 && max_batch < max_ack_pending)
     return withRemedy(
@@ -173,14 +171,12 @@ function* filterWarnings(stream: StreamInfo, { num_pending, delivered }: Consume
 
 /** Describes how an existing durable differs from the durable that the gateway would create. */
 function* differencesOf(stream: StreamInfo, { config }: ConsumerInfo, options: DurableOptions): Iterable<string> {
-  const { max_ack_pending = 0, max_deliver = -1 } = config;
+  const { max_ack_pending = 0 } = config;
   const name = `${nameOf(options)} has other settings:`;
   if (max_ack_pending !== options.maxInFlight)
     yield `${name} ${max_ack_pending} messages in flight (max_ack_pending), not ${options.maxInFlight} (maxInFlight)`;
   if (filterOf(config) !== options.filter && !coversStream(stream, options.filter))
     yield `${name} no filter. Messages that do not match ${options.filter} are acknowledged unhandled`;
-  if (max_deliver > 0)
-    yield `${name} the server stops after ${max_deliver} deliveries (max_deliver). Gateway crashes count too, and the message is lost then`;
 }
 
 function filterOf({ filter_subjects, filter_subject }: ConsumerInfo['config']): string {

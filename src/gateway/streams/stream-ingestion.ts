@@ -12,7 +12,8 @@ import type { Turns } from '../calls/turns.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleteMarker } from '../nats/client/delete-marker.ts';
-import type { StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
+import type { PublishAck, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
+import type { Message } from '../nats/client/message.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { TurnBatcher } from '../nats/turn-batcher.ts';
 import { CallMetrics } from '../telemetry/call-metrics.ts';
@@ -22,23 +23,26 @@ import { DeadLetterPublisher, type DeadLetterPublisherOptions } from './dead-let
 import { type DeliveryInfo, deliveryInfoReader } from './delivery-info.ts';
 import { type Delivery, DeliveryScheduler } from './delivery-scheduler.ts';
 import type { Durable, DurableOptions } from './durable-consumer.ts';
+import { ExtraAttempts } from './extra-attempts.ts';
 import { RecentSequences } from './recent-sequences.ts';
 import { ReorderWindow } from './reorder-window.ts';
 import { StreamConsumer, type StreamLease } from './stream-consumer.ts';
+import type { StreamOutages } from './stream-outages.ts';
 
 export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterPublisherOptions, 'deadLetter'> {
   readonly connection: NatsConnection;
-  readonly clusters: Pick<Clusters, 'resolve' | 'call'>;
+  readonly clusters: Pick<Clusters, 'resolve' | 'call' | 'hasConfirmed'>;
   /** Distributes messages with large bodies over turns of the event loop. */
   readonly turns: Turns;
   /** Converts a message to a call. @throws ProtogateError BAD_REQUEST */
-  readonly callOf: (message: StreamMessage, headers: CallHeaders) => AnyCall;
+  readonly callOf: (message: Message, headers: CallHeaders) => AnyCall;
   /** Format of all bodies. @default the `Content-Type` header */
   readonly contentType?: ContentType | undefined;
   /** Checks the access rules. @default every call is allowed. @throws ProtogateError DENIED */
   readonly admit?: ((subject: string, call: AnyCall, resolved: Resolved) => void) | undefined;
-  /** Returns true for an outage: an error that has nothing to do with the message. The call is then retried without a limit. */
-  readonly isOutage: (error: ApiError) => boolean;
+  readonly outages: StreamOutages;
+  /** Maximum attempts for one message. */
+  readonly maxDeliver: number;
   /** If present, the stream is ordered: only the gateway with the lease pulls, and it handles the messages of one actor one after the other. */
   readonly lease?: StreamLease | undefined;
   /** Called before every start, after the dead-letter stream was checked. */
@@ -59,15 +63,21 @@ export interface IngestionCounts {
   readonly retried: number;
   /** Messages stored in the dead-letter stream. */
   readonly deadLettered: number;
-  /** Messages that could not be handled and were not stored, because there is no dead-letter stream. */
+  /** Messages that could not be handled and were not stored, because of `deadLetter.drop`. */
   readonly givenUp: number;
   /** Messages in flight now. */
   readonly inFlight: number;
 }
 
+interface CallEnds {
+  readonly confirm: () => unknown;
+  readonly fail?: (thrown: unknown) => void;
+}
+
 const NEW_DELIVERY = {
   key: undefined,
   call: undefined,
+  failedMs: undefined,
   isScheduled: false,
   isActive: false,
   isStale: false,
@@ -83,7 +93,7 @@ const NEW_DELIVERY = {
 const EXTENSIONS_PER_ACK_WAIT = 3;
 /** Maximum number of messages per turn of the event loop. Higher than for requests, because no client waits for a reply. */
 const BATCH_SIZE = 64;
-/** Delay between attempts while no member can be reached. */
+/** How often a message checks whether an outage has ended. */
 const OUTAGE_RETRY_MS = 1000;
 /**
  * When the gateway returns a message to the server, the server delivers it again after this delay. Without a delay, the server would send
@@ -92,6 +102,10 @@ const OUTAGE_RETRY_MS = 1000;
 const NAK_DELAY_MS = 500;
 /** Number of handled messages to remember. A killed server loses the latest acknowledgements and delivers their messages again. */
 const MAX_HANDLED = 10_000;
+/** Deliveries above `maxDeliver` that restarts of gateways can explain. A message with more deliveries may crash the gateway. */
+const SPARE_DELIVERIES = 2;
+/** The errors of a call without a reply. */
+const NO_REPLY: ReadonlySet<string> = new Set(['TIMEOUT', 'UNREACHABLE', 'SHED']);
 
 /**
  * Calls an actor for every message of a durable consumer, at least once (docs/streams.md). A message is acknowledged when the grain has replied,
@@ -124,6 +138,7 @@ export class StreamIngestion {
     () => this.#scheduleInOrder(),
   );
   readonly #deadLetters: DeadLetterPublisher;
+  readonly #extraAttempts: ExtraAttempts;
   readonly #counts = { acked: 0, redelivered: 0, retried: 0, deadLettered: 0, givenUp: 0 };
   #streamCreated = '';
   /** Maximum number of messages in flight, for all gateways. */
@@ -136,11 +151,12 @@ export class StreamIngestion {
   #draining = false;
 
   constructor(options: StreamIngestionOptions) {
-    const { connection, stream, durable, filter, maxInFlight, maxDeliver, lease, contentType, deadLetter, onStream, logger } = options;
+    const { connection, stream, durable, filter, maxInFlight, lease, contentType, deadLetter, clusters, onStream, logger } = options;
     this.#options = options;
     this.#turnGroup = `stream ${stream}`;
-    this.#path = new CallPath({ origin: { door: 'stream' }, metrics: options.metrics ?? new CallMetrics(), kinds: options.clusters });
+    this.#path = new CallPath({ origin: { door: 'stream' }, metrics: options.metrics ?? new CallMetrics(), kinds: clusters });
     this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger });
+    this.#extraAttempts = new ExtraAttempts({ clusters, attempt: (sequence) => this.#callLetter(sequence) });
     this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
     this.#infoOf = deliveryInfoReader(stream, durable);
     this.#filter = SubjectPattern.parse(filter);
@@ -148,12 +164,12 @@ export class StreamIngestion {
     this.#scheduler = new DeliveryScheduler({
       ordered: lease !== undefined,
       canStart: () => !this.#draining && this.#hasLease && !this.#reorderWindow.isOpen,
-      start: (delivery) => this.#start(delivery),
+      start: (delivery, call) => this.#start(delivery, call),
     });
     this.#consumer = new StreamConsumer({
-      ...{ connection, stream, durable, filter, maxInFlight, maxDeliver, lease, logger },
+      ...{ connection, stream, durable, filter, maxInFlight, lease, logger },
       check: async (found) => {
-        await deadLetter?.queue.ensure(deadLetter.stream, found);
+        await this.#deadLetters.prepare(found);
         await onStream?.(found);
       },
       onLeaseLost: () => this.#releaseWaiting(),
@@ -168,7 +184,10 @@ export class StreamIngestion {
   }
 
   status(): PartStatus {
-    return this.#draining ? { ready: false, detail: `draining, ${this.#inFlight.size} messages in flight` } : this.#consumer.status();
+    if (this.#draining) return { ready: false, detail: `draining, ${this.#inFlight.size} messages in flight` };
+    const status = this.#consumer.status();
+    const { problem } = this.#deadLetters;
+    return status.ready && problem !== undefined ? { ready: false, detail: problem } : status;
   }
 
   counts(): IngestionCounts {
@@ -184,11 +203,13 @@ export class StreamIngestion {
   async drain(signal?: AbortSignal): Promise<void> {
     const { lease } = this.#options;
     this.#draining = true;
+    this.#deadLetters.stop();
+    const extraAttempts = this.#extraAttempts.stop();
     await this.#consumer.stop();
     this.#batcher.flush();
     this.#reorderWindow.stop();
     for (const delivery of [...this.#inFlight.values()]) if (!delivery.isActive) this.#nak(delivery);
-    await this.#unreleased.idle(signal);
+    await Promise.all([this.#unreleased.idle(signal), unlessAborted(extraAttempts, signal)]);
     clearInterval(this.#ackWaitTimer);
     this.#acknowledger.flush();
     await this.#options.connection.flush(signal);
@@ -243,7 +264,7 @@ export class StreamIngestion {
     // Ignore a second delivery of a message in flight. It happens when the ack wait was extended too late.
     if (this.#inFlight.has(sequence)) return;
     const attempts = this.#options.lease === undefined ? deliveryCount - 1 : 0;
-    const delivery = { message, sequence, attempts, ...NEW_DELIVERY };
+    const delivery = { message, sequence, attempts, mayBeApplied: deliveryCount > 1, ...NEW_DELIVERY };
     this.#inFlight.set(sequence, delivery);
     this.#unreleased.begin();
     if (this.#draining) this.#nak(delivery);
@@ -273,15 +294,15 @@ export class StreamIngestion {
     delivery.isScheduled = true;
     let call: AnyCall;
     try {
-      call = this.#parseCall(delivery);
+      call = this.#parseCall(delivery.message, delivery.sequence);
     } catch (thrown) {
-      this.#onFailure(delivery, thrown);
+      void this.#deadLetter(delivery, apiErrorOf(thrown));
       return;
     }
     this.#scheduler.add(delivery, call);
   }
 
-  #parseCall({ message, sequence }: Delivery): AnyCall {
+  #parseCall(message: Message, sequence: number): AnyCall {
     const { clusters, callOf, contentType, admit, stream } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence);
@@ -298,59 +319,85 @@ export class StreamIngestion {
     return call;
   }
 
-  #start(delivery: Delivery): void {
-    const { call, skipReason } = delivery;
-    if (skipReason !== undefined) void this.#deadLetter(delivery, skipReason);
-    else if (call !== undefined) this.#call(delivery, call);
-    else this.#schedule(delivery);
+  #start(delivery: Delivery, call: AnyCall): void {
+    const { outages, maxDeliver, deadLetter } = this.#options;
+    const { message, skipReason, mayBeApplied } = delivery;
+    if (skipReason !== undefined) return void this.#deadLetter(delivery, skipReason);
+    delivery.isActive = true;
+    const outage = outages.of(call);
+    const deliveries = mayBeApplied ? message.info.deliveryCount : 1;
+    if (outage !== undefined) this.#afterCall(delivery, () => this.#wait(delivery, outage));
+    else if (deliveries <= maxDeliver + SPARE_DELIVERIES || deadLetter === 'drop') this.#attempt(delivery, call);
+    else this.#afterCall(delivery, () => this.#storeThenCall(delivery, deliveries));
   }
 
-  #call(delivery: Delivery, call: AnyCall): void {
-    const { clusters, admit, turns } = this.#options;
-    const { subject } = delivery.message;
-    delivery.isActive = true;
+  #attempt(delivery: Delivery, call: AnyCall): void {
+    const startedMs = performance.now();
     delivery.attempts++;
-    void this.#path.run({
+    void this.#call(delivery.message.subject, call, {
+      confirm: () => {
+        this.#lastRepliedKey = delivery.key;
+        this.#scheduler.onCallEnded(delivery);
+        this.#complete(delivery, 'acked');
+      },
+      fail: (thrown) => this.#afterCall(delivery, () => this.#onFailure(delivery, call, thrown, startedMs)),
+    });
+  }
+
+  /** A call can end at once. The scheduler must first finish starting it. */
+  #afterCall(delivery: Delivery, next: () => unknown): void {
+    queueMicrotask(() => {
+      this.#scheduler.onCallEnded(delivery);
+      next();
+    });
+  }
+
+  #call(subject: string, call: AnyCall, { confirm, fail }: CallEnds): Promise<unknown> {
+    const { clusters, admit, turns } = this.#options;
+    return this.#path.run({
       source: subject,
       read: () => call,
       admit: (resolved) => admit?.(subject, call, resolved),
       send: (resolved) => turns.run(this.#turnGroup, call.body.length, () => clusters.call(call, resolved)),
       reply: () => {
-        this.#lastRepliedKey = delivery.key;
-        this.#scheduler.onCallEnded(delivery);
-        this.#complete(delivery, 'acked');
+        confirm();
         return OK;
       },
       fail: (thrown) => {
-        // A call can fail at once. The scheduler must first finish starting it.
-        queueMicrotask(() => {
-          this.#scheduler.onCallEnded(delivery);
-          this.#onFailure(delivery, thrown);
-        });
+        fail?.(thrown);
         return failure(thrown);
       },
     });
   }
 
-  #onFailure(delivery: Delivery, thrown: unknown): void {
+  async #onFailure(delivery: Delivery, call: AnyCall, thrown: unknown, startedMs: number): Promise<void> {
+    const { outages, maxDeliver, lease, clusters } = this.#options;
     const error = apiErrorOf(thrown);
+    const failedMs = performance.now();
+    const previousMs = delivery.failedMs ?? failedMs;
+    delivery.failedMs = failedMs;
     delivery.isActive = false;
-    if (this.#draining || !this.#hasLease || delivery.isStale) this.#nak(delivery);
-    else if (this.#options.isOutage(error)) this.#retryOutage(delivery, error);
-    else if (isPermanent(error) || delivery.attempts >= this.#options.maxDeliver) void this.#deadLetter(delivery, error);
-    else this.#retry(delivery, error, thrown);
+    delivery.mayBeApplied ||= error.outcome !== 'not-applied';
+    if (!this.#canRetry(delivery)) return this.#nak(delivery);
+    if (outages.explains(error, call, previousMs)) {
+      delivery.attempts--;
+      return this.#wait(delivery, error.message);
+    }
+    // During an outage, an actor can fail with any error.
+    const canHelp = !isPermanent(error) || outages.of(call) !== undefined;
+    if (canHelp && delivery.attempts < maxDeliver) return this.#retry(delivery, error, thrown);
+    // In an ordered stream, an extra attempt could come after later messages of the actor.
+    const isSilent = lease === undefined && 'kind' in call && NO_REPLY.has(error.code) && !clusters.hasConfirmed(call, startedMs);
+    await this.#deadLetter(delivery, error, ({ seq }) => (isSilent ? this.#extraAttempts.add(call, seq, failedMs) : undefined));
   }
 
-  #retryOutage(delivery: Delivery, { code, message }: ApiError): void {
-    // If the message could not be parsed, for example because its schema is missing, parse it again. A message that cannot be parsed does
-    // not use up an attempt.
-    if (delivery.call === undefined) delivery.isScheduled = false;
-    else delivery.attempts--;
-    limited(this.#options.logger, `ingestion ${this.#options.stream} ${this.#options.durable}`, 'outage')?.warn(
-      { stream: this.#options.stream, code },
-      `messages wait: ${message}`,
-    );
-    this.#scheduler.retryAfter(delivery, OUTAGE_RETRY_MS);
+  /** Keeps a message during an outage. */
+  #wait(delivery: Delivery, cause: string): void {
+    const { stream, durable, logger } = this.#options;
+    delivery.isActive = false;
+    limited(logger, `ingestion ${stream} ${durable}`, 'outage')?.warn({ stream }, `messages wait: ${cause}`);
+    if (this.#canRetry(delivery)) this.#scheduler.retryAfter(delivery, OUTAGE_RETRY_MS);
+    else this.#nak(delivery);
   }
 
   #retry(delivery: Delivery, { code, message }: ApiError, thrown: unknown): void {
@@ -372,14 +419,52 @@ export class StreamIngestion {
     }
   }
 
-  async #deadLetter(delivery: Delivery, error: ApiError): Promise<void> {
+  /** Never rejects. @param onStored runs before the next message of the actor starts */
+  async #deadLetter(delivery: Delivery, error: ApiError, onStored?: (letter: PublishAck) => void | Promise<void>): Promise<void> {
     delivery.isActive = true;
-    const { message, attempts } = delivery;
-    const canRetry = () => !this.#draining && this.#hasLease && !delivery.isStale;
-    const outcome = await this.#deadLetters.publish(message, error, attempts, canRetry);
-    if (outcome === 'deadLettered' && attempts > 0) this.#skipWaiting(delivery, error);
-    if (outcome !== undefined) this.#complete(delivery, outcome);
-    else this.#nak(delivery);
+    const { message, attempts, mayBeApplied } = delivery;
+    const outcome = mayBeApplied ? 'unknown' : 'not-applied';
+    const stored = await this.#deadLetters.publish(message, { error, outcome, attempts }, () => this.#canRetry(delivery));
+    if (stored === undefined) return this.#nak(delivery);
+    if (stored === 'dropped') return this.#complete(delivery, 'givenUp');
+    if (attempts > 0) this.#skipWaiting(delivery, error);
+    // A duplicate was stored by an earlier delivery.
+    if (!stored.duplicate) await onStored?.(stored);
+    this.#complete(delivery, 'deadLettered');
+  }
+
+  /**
+   * If a message crashes the gateway, no attempt has a result, and the server delivers it again after each restart. So it becomes a dead letter
+   * before its last attempt. After another crash, the dead-letter stream recognizes it as a duplicate.
+   */
+  #storeThenCall(delivery: Delivery, deliveries: number): Promise<void> {
+    const text = `the message was delivered ${deliveries} times without a result, perhaps because it crashes the gateway`;
+    return this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError, ({ seq }) =>
+      this.#canRetry(delivery) ? this.#callLetter(seq) : undefined,
+    );
+  }
+
+  /** Calls the actor of a dead letter once, and removes the letter if the actor confirms it. Never rejects. */
+  async #callLetter(sequence: number): Promise<void> {
+    const { deadLetter, stream, durable, logger } = this.#options;
+    if (deadLetter === 'drop') return;
+    try {
+      const { letter, message } = await deadLetter.queue.messageOf(deadLetter.stream, sequence);
+      // A recreated dead-letter stream has other letters with the same sequences.
+      if (letter.stream !== stream || letter.durable !== durable) return;
+      let isConfirmed = false;
+      await this.#call(message.subject, this.#parseCall(message, letter.streamSequence), { confirm: () => (isConfirmed = true) });
+      if (!isConfirmed) return;
+      this.#counts.acked++;
+      await deadLetter.queue.remove(deadLetter.stream, sequence);
+      limited(logger, `extra attempt ${stream} ${durable}`)?.info(
+        { stream, sequence },
+        'an actor has confirmed a dead letter; it is removed',
+      );
+    } catch (thrown) {
+      // For example, an operator has replayed it.
+      logger.debug({ stream, sequence, err: toError(thrown) }, 'the extra attempt for a dead letter has not completed');
+    }
   }
 
   /**
@@ -417,6 +502,11 @@ export class StreamIngestion {
   #release(delivery: Delivery): void {
     if (!delivery.isStreamDeleted && this.#inFlight.delete(delivery.sequence)) this.#unreleased.end();
     this.#scheduler.remove(delivery);
+  }
+
+  /** False if the message must go back to the server. */
+  #canRetry({ isStale }: Delivery): boolean {
+    return !this.#draining && this.#hasLease && !isStale;
   }
 
   /** Always true in an unordered stream. */

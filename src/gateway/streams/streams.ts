@@ -1,28 +1,22 @@
 import { randomUUID } from 'node:crypto';
-import type { ApiError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { Lease, type Persistence } from '../../member/state/index.ts';
 import type { Clusters } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { Turns } from '../calls/turns.ts';
-import { findSchemaProblems } from '../checks/route-schemas.ts';
-import { filterOf } from '../checks/streams.ts';
+import { deadLetterStreamOf, filterOf } from '../checks/streams.ts';
 import type { Access } from '../clusters/access.ts';
-import { AmbiguousKind } from '../clusters/kind-catalog.ts';
-import { NotJoined } from '../clusters/membership.ts';
-import { NoHost } from '../clusters/outages.ts';
-import { KindUnresponsive } from '../clusters/unresponsive-kinds.ts';
 import type { RouteConfig, StreamConfig } from '../config/index.ts';
 import type { NatsConnection, ReplySubjects, StreamInfo } from '../nats/index.ts';
 import { NatsStore } from '../nats/nats-store.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { compileRoute } from '../routes/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
-import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import { DeadLetterQueue } from './dead-letter-queue.ts';
 import { StreamIngestion } from './stream-ingestion.ts';
+import { outagesOf } from './stream-outages.ts';
 import { originsOf, subjectsOf } from './stream-subjects.ts';
 
 export interface StreamsOptions {
@@ -36,7 +30,7 @@ export interface StreamsOptions {
   readonly id: string;
   readonly clusters: Clusters;
   readonly access: Access;
-  readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
+  readonly schemas: Pick<LiveSchemas, 'current'>;
   readonly turns: Turns;
   /** See `compileRoute`. */
   readonly ignoreCase: boolean;
@@ -57,8 +51,9 @@ export class Streams {
     const { streams, connection, logger } = options;
     /** For each dead-letter stream: the streams that use it. */
     const sources = new Map<string, string[]>();
-    for (const { stream, deadLetter } of streams) {
-      if (deadLetter !== undefined) sources.set(deadLetter.stream, [...(sources.get(deadLetter.stream) ?? []), stream]);
+    for (const config of streams) {
+      const letters = deadLetterStreamOf(config);
+      if (letters !== undefined) sources.set(letters, [...new Set(sources.get(letters)).add(config.stream)]);
     }
     const queue = new DeadLetterQueue({ connection, streams: sources, logger });
     this.deadLetters = queue;
@@ -86,13 +81,10 @@ export class Streams {
 }
 
 function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: StreamsOptions): StreamIngestion {
-  const { stream, durable, route, ordered, maxInFlight, maxDeliver, backoff, deadLetter } = config;
+  const { stream, durable, route, ordered, maxInFlight, maxDeliver, backoff } = config;
+  const letters = deadLetterStreamOf(config);
   const { connection, id, clusters, access, schemas, turns, ignoreCase, metrics, logger } = options;
   const { pattern, contentType, callOf } = compileRoute(route, filterOf(config), ignoreCase);
-  // BAD_REQUEST can also mean that the schemas are incomplete.
-  const lacksSchema = (error: ApiError): boolean =>
-    error instanceof KindNotDescribed || schemas.incomplete || [...findSchemaProblems(route, schemas.current, ignoreCase)].length > 0;
-  const kindIsFixed = !route.kind?.includes('$');
   let isFirst = true;
   return new StreamIngestion({
     ...{
@@ -110,23 +102,14 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
       logger,
     },
     backoffMs: backoff,
-    deadLetter: deadLetter && { queue, stream: deadLetter.stream },
+    deadLetter: letters === undefined ? 'drop' : { queue, stream: letters },
     onStream: async (found) => {
-      options.replies.refuse(await writableSubjects(found, deadLetter?.stream, connection));
+      options.replies.refuse(await writableSubjects(found, letters, connection));
       if (isFirst) warnAboutRoutes(found, options);
       isFirst = false;
     },
     admit: access.restricts ? access.admitNats.bind(access) : undefined,
-    // SHED is an outage, because the message was not sent. NO_SUCH_KIND is an outage only if the configuration names the kind. If the
-    // message names the kind, this kind may never exist.
-    isOutage: (error) =>
-      error instanceof KindUnresponsive ||
-      error instanceof NotJoined ||
-      error instanceof NoHost ||
-      error instanceof AmbiguousKind ||
-      error.code === 'SHED' ||
-      (error.code === 'NO_SUCH_KIND' && kindIsFixed) ||
-      (error.code === 'BAD_REQUEST' && lacksSchema(error)),
+    outages: outagesOf(route, clusters, schemas, ignoreCase),
     lease:
       ordered &&
       new Lease({

@@ -238,6 +238,7 @@ describe('config check of streams', () => {
 
   it('rejects invalid streams', async () => {
     assert.match(await one('maxInFlight: 1', 'maxInFlight: 2'), /^streams\[1\]\.durable: streams\[0\] has the same durable d/);
+    assert.match(await one('deadLetter: { stream: D, drop: true }'), /^streams\[0\]\.deadLetter\.drop: contradicts deadLetter\.stream/);
     assert.match(await one('deadLetter: { stream: S }'), /^streams\[0\]\.deadLetter\.stream: must be another stream/);
     assert.match(await one('filter: a..b'), /^streams\[0\]\.filter: .* empty token/);
     assert.match(await one('filter: a'), /^streams\[0\]\.route\.identity: \$1 has no value: a has 0 wildcards/);

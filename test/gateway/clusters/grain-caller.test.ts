@@ -13,7 +13,6 @@ import { Access } from '../../../src/gateway/clusters/access.ts';
 import type { GrainCaller } from '../../../src/gateway/clusters/grain-caller.ts';
 import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
-import { KindUnresponsive } from '../../../src/gateway/clusters/unresponsive-kinds.ts';
 import type { LimitsConfig } from '../../../src/gateway/config/index.ts';
 import { errorResponse } from '../../../src/gateway/http-api/http-error.ts';
 import { HttpApi } from '../../../src/gateway/http-api/index.ts';
@@ -317,7 +316,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
   for (const remaining of deadlines.slice(1)) assert.ok(remaining > 0 && remaining < 4950, String(remaining));
 });
 
-it('detects that no actor of a kind replies, and still calls each actor', async () => {
+it('says that an actor is busy or hung only if it had the default time', async () => {
   const asked: string[] = [];
   const request = async (identity: string) => {
     asked.push(identity);
@@ -349,20 +348,12 @@ it('detects that no actor of a kind replies, and still calls each actor', async 
           const isHung = identity !== 'responsive' && timeoutMs === undefined;
           assert.equal(error.textForCaller.includes('its member replies, so the actor is busy or hung'), isHung);
           assert.equal(error.textForCaller.includes('limits.maxTimeout'), timeoutMs !== undefined && timeoutMs > limits.maxTimeout);
-          return error instanceof KindUnresponsive;
         },
       );
-  const askMany = async (timeoutMs?: number) => {
-    const unresponsive: boolean[] = [];
-    for (let i = 0; i < 12; i++) unresponsive.push(await ask(`actor ${i}`, timeoutMs));
-    return unresponsive.filter(Boolean).length;
-  };
-  assert.equal(await askMany(10), 0, 'a short deadline does not count');
-  assert.equal(await askMany(), 3);
-  for (let i = 0; i < 12; i++) await ask('actor 0');
-  assert.equal(asked.length, 36);
+  await ask('a', 10);
+  await ask('a');
   await ask('responsive');
-  for (let i = 0; i < 12; i++) assert.equal(await ask('actor 0'), false, 'one actor is not enough');
+  assert.deepEqual(asked, ['a', 'a', 'responsive']);
 });
 
 it('converts each large reply in a separate turn of the event loop', async () => {

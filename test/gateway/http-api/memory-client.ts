@@ -78,6 +78,10 @@ export class MemoryClient implements Clusters {
     return name === called;
   }
 
+  hasConfirmed(): boolean {
+    return false;
+  }
+
   outage(_names: CallNames): string | undefined {
     return undefined;
   }

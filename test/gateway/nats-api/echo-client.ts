@@ -85,6 +85,10 @@ export class EchoClient implements Clusters {
     return name === called;
   }
 
+  hasConfirmed(): boolean {
+    return false;
+  }
+
   outage(_names: CallNames): string | undefined {
     return undefined;
   }

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { connect as dial, type Socket } from 'node:net';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type NatsConnection as Client, connect, type Msg, MsgHdrsImpl } from 'nats';
 import { Counter, Registry } from 'prom-client';
@@ -12,6 +10,7 @@ import { eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { Cluster, GrainError } from '../../../src/member/cluster/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import { NatsClient } from '../nats-client.ts';
+import { RawClient } from '../raw-client.ts';
 import { StreamClient, StreamRig } from '../streams/stream-rig.ts';
 import { type Echo, EchoClient, grainBridge, recordingLogger } from './echo-client.ts';
 
@@ -39,36 +38,6 @@ function head(...all: readonly string[]): string {
 
 function lines(count: number, prefix = ''): string {
   return `NATS/1.0\r\n${Array.from({ length: count }, (_, i) => `${prefix}${i}:\r\n`).join('')}\r\n`;
-}
-
-/** A client that sends any header bytes. NATS libraries do not allow this. */
-class RawClient {
-  readonly #socket: Socket;
-
-  private constructor(socket: Socket) {
-    this.#socket = socket;
-  }
-
-  static async connect(url: string): Promise<RawClient> {
-    const { hostname, port } = new URL(url);
-    const socket = dial(Number(port), hostname);
-    await once(socket, 'data');
-    socket.on('data', (bytes) => bytes.includes('PING') && socket.write('PONG\r\n'));
-    socket.on('error', () => {});
-    socket.write('CONNECT {"verbose":false,"pedantic":false,"headers":true,"protocol":1}\r\n');
-    return new RawClient(socket);
-  }
-
-  publish(subject: string, reply: string, block: string, body = ''): void {
-    const headers = Buffer.from(block);
-    const size = headers.length + Buffer.byteLength(body);
-    const op = `HPUB ${subject} ${reply === '' ? '' : `${reply} `}${headers.length} ${size}\r\n`;
-    this.#socket.write(Buffer.concat([Buffer.from(op), headers, Buffer.from(`${body}\r\n`)]));
-  }
-
-  close(): void {
-    this.#socket.destroy();
-  }
 }
 
 describe('malformed NATS headers', () => {

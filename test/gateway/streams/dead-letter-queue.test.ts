@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { headers, type JetStreamClient } from 'nats';
+import { headers, type JetStreamClient, RetentionPolicy } from 'nats';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { Turns } from '../../../src/gateway/calls/turns.ts';
@@ -10,6 +11,7 @@ import { CallMetrics } from '../../../src/gateway/telemetry/call-metrics.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { run } from '../../cli/run.ts';
 import { MemoryClient } from '../http-api/memory-client.ts';
+import { natsHeaders } from '../rig.ts';
 import { fail, StreamClient, StreamRig } from './stream-rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -198,6 +200,45 @@ describe('dead letters', () => {
     );
   });
 
+  for (const [limit, maxBytes] of [
+    ['max_payload', 1024 ** 2],
+    ['max_msg_size', 2000],
+  ] as const) {
+    it(`keep the whole message if they exceed ${limit}, and can be replayed`, async () => {
+      if (limit === 'max_msg_size') await rig.manager.streams.add({ name: DLQ, subjects: [`dlq.${DLQ}.>`], max_msg_size: maxBytes });
+      const full = randomBytes(maxBytes / 2).toString('hex');
+      const long = { 'X-Long': 'x'.repeat(65_400) };
+      const { ingestion, connection } = await rig.open({
+        clusters: new StreamClient(() => fail('BAD_REQUEST')),
+        deadLetter: DLQ,
+        ordered: true,
+      });
+      await rig.stream.publish('orders.a', full);
+      const last = await rig.publish('a', 'long headers', long);
+      await eventually(() => assert.equal(ingestion.counts().deadLettered, 2), PATIENT);
+      await ingestion.drain();
+      const letters = rig.deadLetters(connection);
+      const listed = await letters.list(DLQ, 0, 10);
+      assert.deepEqual([listed.map(({ bytes }) => bytes), (await letters.streams())[0]?.messages], [[maxBytes, 12], 2]);
+      const [first, second] = await Promise.all(listed.map(({ sequence }) => letters.read(DLQ, sequence)));
+      assert.ok(Buffer.from(first!.body, 'base64').toString() === full && second!.headers['X-Long']?.[0] === long['X-Long'], 'unchanged');
+      await assert.rejects(letters.remove(DLQ, first!.sequence - 1), /there is no dead letter/, 'a part is not a dead letter');
+      for (const { sequence } of listed) await letters.replay(DLQ, sequence);
+      const [body, head] = await Promise.all([1, 2].map((next) => rig.manager.streams.getMessage('ORDERS', { seq: last + next })));
+      assert.ok(body!.string() === full && head!.header.get('X-Long') === long['X-Long'], 'replayed unchanged');
+      assert.equal(await stored(), 0);
+    });
+  }
+
+  it('are not stored in a stream that drops what it confirms', async () => {
+    await rig.manager.streams.add({ name: DLQ, subjects: [`dlq.${DLQ}.>`], retention: RetentionPolicy.Interest });
+    const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('BAD_REQUEST')), deadLetter: DLQ });
+    await rig.publish('a', 'one');
+    await eventually(() => rig.logger.lines.some(({ fields }) => /retention: interest/.test(String(fields['err']))), PATIENT);
+    assert.match(ingestion.status().detail, /retention: interest/);
+    assert.deepEqual(await rig.left(), { pending: 0, unacknowledged: 1 });
+  });
+
   it('can be removed one by one, or all together', async () => {
     const { letters } = await createLetters(['one'], ['two'], ['three']);
     await letters.remove(DLQ, 2);
@@ -282,6 +323,29 @@ describe('dead letters', () => {
       assert.equal(await stored(), 2);
       assert.equal((await dlq('replay', DLQ, '1', '3')).stdout, 'replayed 2\n');
       assert.equal(await stored(), 0);
+    });
+
+    it('are chosen by their code or by a part of their reason; one that cannot be replayed does not stop the others', async () => {
+      const { letters } = await createLetters();
+      const made = [
+        ['TIMEOUT', 'no reply', 'nowhere'],
+        ['TIMEOUT', 'no reply'],
+        ['GRAIN_FAILED', 'TIMEOUT of the bank'],
+        ['GRAIN_FAILED', 'sold out'],
+      ];
+      for (const [Code, Reason, Subject = 'orders.a'] of made) {
+        const details = Object.entries({ Stream: 'ORDERS', Subject, Code, Reason }).map(([name, value]) => [`Dead-Letter-${name}`, value]);
+        await rig.stream.publish(`dlq.${DLQ}.ORDERS`, '{}', { headers: natsHeaders(Object.fromEntries(details)) });
+      }
+      const dlq = await open(letters);
+      const { code, stdout, stderr } = await dlq('replay', DLQ, '--reason', 'TIMEOUT');
+      assert.deepEqual([code, stdout, /no stream accepts nowhere/.test(stderr)], [1, 'replayed 1\nkept 1\n', true]);
+      assert.equal((await dlq('purge', DLQ, '--reason', 'sold')).stdout, 'purged 1\n');
+      assert.equal((await dlq('purge', DLQ, '--reason', '')).code, 2);
+      assert.deepEqual(
+        (await letters.list(DLQ, 0, 10)).map(({ sequence }) => sequence),
+        [1, 3],
+      );
     });
 
     it('are replayed with another body', async () => {

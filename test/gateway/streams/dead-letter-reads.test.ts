@@ -19,7 +19,7 @@ function open(stores: Promise<unknown> = Promise.resolve()) {
     sent.most = Math.max(sent.most, ++sent.now);
     await nextTurn();
     sent.now--;
-    return { seq, time: new Date(0), smr: { message: { hdrs } } };
+    return { subject: `dlq.${DLQ}.ORDERS`, seq, time: new Date(0), smr: { message: { hdrs } } };
   };
   const streams = {
     getMessage,

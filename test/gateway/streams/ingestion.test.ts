@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { AckPolicy, nanos, StorageType } from 'nats';
 import { deferred } from '../../../src/common/waiting.ts';
 import type { AnyCall } from '../../../src/gateway/api/cluster-client.ts';
+import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { elapse } from '../../elapse.ts';
 import { fail, StreamClient, StreamRig } from './stream-rig.ts';
@@ -90,7 +91,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         assert.deepEqual(letter, {
           sequence: 1,
           ...{ stream: 'ORDERS', durable: 'protogate', streamSequence: sequence, subject: 'orders.a' },
-          ...{ id: 'p1', code: 'TIMEOUT', reason: 'no answer within a second', attempts: 3, bytes: 6 },
+          ...{ id: 'p1', code: 'TIMEOUT', reason: 'no answer within a second', outcome: 'unknown', attempts: 3, bytes: 6 },
           headers: { 'X-Tenant': ['north'] },
           body: Buffer.from('poison').toString('base64'),
         });
@@ -136,22 +137,47 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         assert.deepEqual([ingestion.counts().acked, ingestion.counts().deadLettered], [1, 0]);
       });
 
-      it('parses a message again if it could not be parsed during an outage', async (t) => {
+      it('makes no call while it sees an outage', async (t) => {
         const rig = await StreamRig.forTest(t);
-        let parsed = 0;
+        let checks = 0;
         const clusters = new StreamClient();
-        const { ingestion } = await rig.open({
-          clusters,
-          ordered,
-          callOf: ({ data }, { contentType, accept, passedOn }) => {
-            if (++parsed <= 2) fail('BAD_REQUEST', 'the schema is missing');
-            return { kind: 'Order', identity: 'a', method: 'Place', contentType, accept, body: data, headers: passedOn };
-          },
-          isOutage: ({ code }) => code === 'BAD_REQUEST',
-        });
+        const outages = { of: () => (++checks <= 2 ? 'no member hosts Order' : undefined), explains: () => false };
+        const { ingestion } = await rig.open({ clusters, ordered, outages, maxDeliver: 1 });
         await rig.publish('a', 'one');
         await handled(rig);
-        assert.deepEqual([parsed, clusters.textsOf('a'), ingestion.counts().acked], [3, ['one'], 1]);
+        assert.deepEqual([checks, clusters.textsOf('a'), ingestion.counts().acked], [3, ['one'], 1]);
+      });
+
+      it('stores a message that crashes the gateway as a dead letter, and not the message that was in flight with it', async (t) => {
+        const rig = await StreamRig.forTest(t);
+        const durable = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ack_wait: nanos(500) };
+        await rig.manager.consumers.add('ORDERS', { ...durable, max_ack_pending: 64 });
+        await rig.publish('a', 'poison');
+        await rig.publish('b', 'innocent');
+        const letters = rig.deadLetters(rig.connection());
+        const ids = async () => (await letters.list('ORDERS_DLQ', 0, 10)).map(({ id }) => id);
+        const ended = deferred();
+        const start = (clusters: StreamClient) => rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 1, leaseMs: 1000 });
+        let isStored = false;
+        while (!isStored) {
+          // No call has a result until the poison is a dead letter.
+          const clusters = new StreamClient(async (_, text) => {
+            if (text === 'poison' || !(await ids()).includes('ORDERS:2')) await ended.promise;
+          });
+          const { connection } = await start(clusters);
+          await eventually(() => clusters.calls.length === 2, PATIENT);
+          isStored = (await ids()).length > 0;
+          if (isStored) await eventually(async () => assert.deepEqual(await ids(), ['ORDERS:1']), PATIENT);
+          await connection.close();
+        }
+        const last = new StreamClient();
+        await start(last);
+        await handled(rig).finally(ended.resolve);
+        assert.deepEqual([last.calls, await ids()], [[], ['ORDERS:1']]);
+        assert.match(
+          (await letters.read('ORDERS_DLQ', (await letters.list('ORDERS_DLQ', 0, 1))[0]!.sequence)).reason,
+          /crashes the gateway/,
+        );
       });
 
       it('does not count attempts during an outage', async (t) => {
@@ -307,10 +333,56 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     await eventually(() => assert.ok(isLogged(), 'logged'), PATIENT);
     assert.deepEqual(await rig.left(), { pending: 0, unacknowledged: 1 });
     assert.equal(ingestion.counts().deadLettered, 0);
+    assert.deepEqual(ingestion.status(), { ready: false, detail: 'dead letters cannot be stored: maximum bytes exceeded' });
     await rig.manager.streams.update('ORDERS_DLQ', { max_bytes: -1 });
     await handled(rig);
+    assert.equal(ingestion.status().ready, true);
     assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 1);
     assert.equal(clusters.calls.length, 1);
+  });
+
+  it('handles good messages, and is not ready, while its dead-letter stream cannot be created', async (t) => {
+    const rig = await StreamRig.forTest(t);
+    await rig.manager.streams.add({ name: 'OTHER', subjects: ['dlq.>'] });
+    const { ingestion } = await rig.open({ clusters: new StreamClient(), deadLetter: 'ORDERS_DLQ' });
+    await rig.publish('a', 'good');
+    await handled(rig);
+    assert.match(ingestion.status().detail, /^dead letters cannot be stored: the stream ORDERS_DLQ cannot be created \(subjects overlap/);
+    await rig.manager.streams.delete('OTHER');
+    await eventually(() => ingestion.status().ready, PATIENT);
+  });
+
+  for (const ordered of [false, true]) {
+    it(`${ordered ? 'does not try' : 'tries'} ${ordered ? 'ordered' : 'unordered'} messages without a reply once more when their kind replies again`, async (t) => {
+      const rig = await StreamRig.forTest(t);
+      let isDown = true;
+      const clusters = new StreamClient((_, text) =>
+        text === 'refused' ? fail('GRAIN_FAILED') : isDown || text === 'bad' ? fail('TIMEOUT') : undefined,
+      );
+      const { ingestion, connection } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 1 });
+      const letters = rig.deadLetters(connection);
+      const subjects = async () => (await letters.list('ORDERS_DLQ', 0, 10)).map(({ subject }) => subject).sort();
+      for (const text of ['purged', 'good', 'bad', 'refused']) await rig.publish(text, text, { 'Nats-Msg-Id': `id-${text}` });
+      await eventually(() => ingestion.counts().deadLettered === 4, PATIENT);
+      await letters.remove('ORDERS_DLQ', (await letters.list('ORDERS_DLQ', 0, 10)).find(({ id }) => id === 'id-purged')!.sequence);
+      isDown = false;
+      await rig.publish('later', 'later');
+      if (ordered) await elapse(2500, 'extra attempts would start after a second');
+      else await eventually(async () => assert.deepEqual(await subjects(), ['orders.bad', 'orders.refused']), PATIENT);
+      await ingestion.drain();
+      const extra = clusters.calls.slice(4).flatMap(({ id }) => (id.startsWith('id-') ? id : []));
+      assert.deepEqual(extra.sort(), ordered ? [] : ['id-bad', 'id-good']);
+    });
+  }
+
+  it('keeps the order of an actor whose kind has two names', async (t) => {
+    const rig = await StreamRig.forTest(t);
+    const clusters = new StreamClient(() => elapse(20, 'a slow actor'));
+    const { callOf } = compileRoute({ kind: '$header.X-Kind', identity: '$1', method: 'Place' }, 'orders.*');
+    for (const kind of ['Order', 'shop.Order']) await rig.publish('a', kind, { 'X-Kind': kind });
+    await rig.open({ clusters, callOf, ordered: true });
+    await handled(rig);
+    assert.deepEqual([clusters.textsOf('a'), clusters.maxInFlight], [['Order', 'shop.Order'], 1]);
   });
 
   it('does not let denied messages wait behind a busy actor, where they would keep other messages out', async (t) => {
@@ -337,13 +409,13 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     assert.deepEqual(clusters.textsOf('a'), ['1', '2', '3', '4']);
   });
 
-  it('without a dead-letter stream, gives up messages that cannot be handled, and logs and counts them', async (t) => {
+  it('with deadLetter.drop, drops messages that cannot be handled, and logs and counts them', async (t) => {
     const rig = await StreamRig.forTest(t);
     const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('DENIED')) });
     await rig.publish('a', 'poison');
     await handled(rig);
     assert.equal(ingestion.counts().givenUp, 1);
-    assert.ok(rig.logger.lines.some(({ message }) => message.includes('given up: the stream has no deadLetter')));
+    assert.ok(rig.logger.lines.some(({ message }) => message.includes('is dropped (deadLetter.drop)')));
   });
 
   it('logs how messages can be lost, and how to create a missing stream', async (t) => {
@@ -375,7 +447,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
       ['none', { ack_policy: AckPolicy.None }, /has the ack policy none/],
       ['other', { filter_subject: 'orders.a' }, /has the filter orders\.a, not orders\.\*/],
       ['endless', { max_ack_pending: -1 }, /has no limit for messages in flight/],
-      ['few-deliveries', { max_deliver: 2 }, /stops after 2 deliveries/],
+      ['few-deliveries', { max_deliver: 200 }, /stops after 200 deliveries/],
       // The server would reject every pull.
       ['small-batch', { max_batch: 10 }, /allows 10 messages per pull \(max_batch\), fewer than in flight \(max_ack_pending 1000\)/],
       ['short-pull', { max_expires: nanos(1000) }, /lets a pull wait only 1s \(max_expires\): set it to 5s or more/],

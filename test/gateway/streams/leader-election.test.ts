@@ -1,24 +1,17 @@
 import assert from 'node:assert/strict';
-import { it, type TestContext } from 'node:test';
+import { it } from 'node:test';
 import { connect } from 'nats';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
-import { eventually, freePort, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { recordingLogger } from '../nats-api/echo-client.ts';
+import { startCluster } from './nats-cluster.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
-async function startCluster(t: TestContext): Promise<readonly NatsServer[]> {
-  const ports = await Promise.all([freePort(), freePort(), freePort()]);
-  const routes = ports.map((port) => `nats://127.0.0.1:${port}`);
-  const flags = (i: number) => ['--name', `n${i}`, '--cluster_name', 'c', '--cluster', `${routes[i]}`, '--routes', routes.join()];
-  const servers = await Promise.all(ports.map((_, i) => NatsServer.start({ jetStream: true, flags: flags(i) })));
-  t.after(() => Promise.all(servers.map((server) => server.stop())));
-  return servers;
-}
-
 it('a missing JetStream leader is not reported as a missing dead-letter stream', async (t) => {
-  const servers = await startCluster(t);
+  const servers = await startCluster();
+  t.after(() => Promise.all(servers.map((server) => server.stop())));
   const url = servers.map((server) => server.url).join();
   const client = await connect({ servers: servers.map((server) => server.url), maxReconnectAttempts: -1, reconnectTimeWait: 100 });
   const connection = new NatsConnection({ url, name: 'test', logger: recordingLogger(), maxBackoffMs: 200 });

@@ -18,15 +18,20 @@ import { recordingLogger } from '../nats-api/echo-client.ts';
 export type Behaviour = (call: GrainCall, text: string) => Promise<void> | void;
 
 /** Replaces the clusters in tests: records the calls, and `behave` decides the result. */
-export class StreamClient implements Pick<Clusters, 'resolve' | 'call'> {
+export class StreamClient implements Pick<Clusters, 'resolve' | 'call' | 'hasConfirmed'> {
   readonly resolve = (names: CallNames) => resolveIn([], names);
   readonly calls: { readonly identity: string; readonly text: string; readonly id: string }[] = [];
   behave: Behaviour;
   inFlight = 0;
   maxInFlight = 0;
+  #confirmedMs = 0;
 
   constructor(behave: Behaviour = () => {}) {
     this.behave = behave;
+  }
+
+  hasConfirmed(_: CallNames, sinceMs: number): boolean {
+    return this.#confirmedMs > sinceMs;
   }
 
   textsOf(identity: string): string[] {
@@ -40,6 +45,7 @@ export class StreamClient implements Pick<Clusters, 'resolve' | 'call'> {
     this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlight);
     try {
       await this.behave(grain, text);
+      this.#confirmedMs = performance.now();
     } finally {
       this.inFlight--;
     }
@@ -139,13 +145,13 @@ export class StreamRig {
       durable: 'protogate',
       filter: pattern.text,
       callOf,
-      isOutage: ({ code }) => code === 'NO_SUCH_KIND',
+      outages: { of: () => undefined, explains: ({ code }) => code === 'NO_SUCH_KIND' },
       maxInFlight: 64,
       maxDeliver: 3,
       backoffMs: [50, 100],
       logger,
       ...more,
-      deadLetter: deadLetter === undefined ? undefined : { queue: this.deadLetters(connection, deadLetter), stream: deadLetter },
+      deadLetter: deadLetter === undefined ? 'drop' : { queue: this.deadLetters(connection, deadLetter), stream: deadLetter },
       lease:
         lease ??
         (ordered

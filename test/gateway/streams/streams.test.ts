@@ -7,7 +7,6 @@ import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.
 import { type Context, EncodedMessage, type RunningGateway } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { run } from '../../cli/run.ts';
-import { elapse } from '../../elapse.ts';
 import { metricOf } from '../in-process.ts';
 import { natsHeaders, Rig } from '../rig.ts';
 
@@ -86,7 +85,7 @@ describe('a gateway with a stream and its dead letters', () => {
     const counts = { pending: 0, unacknowledged: 0, redelivered: 0, acked: 0, deadLettered: 0 };
     assert.deepEqual(streams, [
       { stream: 'MOODS', durable: 'protogate', ...counts, deadLetterStream: 'MOODS_DLQ' },
-      { stream: 'TWICE', durable: 'protogate', ...counts },
+      { stream: 'TWICE', durable: 'protogate', ...counts, deadLetterStream: 'TWICE_DLQ' },
     ]);
     assert.equal(deadLetters, 0);
     assert.deepEqual(
@@ -116,22 +115,10 @@ describe('a gateway with a stream and its dead letters', () => {
     assert.equal(await metric('dead_lettered_total'), 2);
   });
 
-  it('keeps messages while no actor of the kind replies, even for longer than maxDeliver attempts take', async () => {
-    const names = Array.from({ length: 20 }, (_, i) => `moods.silent${i}`);
-    await Promise.all(names.map((name) => client.jetstream().publish(name, '{}')));
-    const waits = ({ message }: { message: string }) => /^messages wait: .*no actor of hello\.Moody replies/.test(message);
-    await eventually(() => logger.lines.some(waits), PATIENT);
-    // Wake the actors between two attempts of the first nine messages, which have only one attempt left: 5 to 6 s after the log line.
-    await elapse(5500, 'the actors are silent');
-    await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: natsHeaders({ 'Grain-Type': 'hello.HelloRequest' }) });
-    await eventually(async () => assert.equal(await metric('acked_total'), 20), PATIENT);
-    assert.equal(await metric('dead_lettered_total'), 2);
-  });
-
   it('replays a dead letter with its original id within the duplicate window', async () => {
+    await client.request('grain.Moody.wake.-', '{}', { timeout: 20_000, headers: natsHeaders({ 'Grain-Type': 'hello.HelloRequest' }) });
     const before = await metric('acked_total');
-    const [tried] = (await letters()).filter(({ code }) => code === 'TIMEOUT') as [DeadLetterSummary];
-    assert.deepEqual(await dlq(['replay', 'MOODS_DLQ', String(tried.sequence)]), { code: 0, stdout: 'replayed 1\n', stderr: '' });
+    assert.deepEqual(await dlq(['replay', 'MOODS_DLQ', '--reason', 'TIMEOUT']), { code: 0, stdout: 'replayed 1\n', stderr: '' });
     await eventually(async () => (await metric('acked_total')) === before + 1, PATIENT);
     const replayed = await (await client.jetstreamManager()).streams.getMessage('MOODS', { last_by_subj: 'moods.roger' });
     assert.equal(replayed.header.get('Grain-Message-Id'), 'mood-1');

@@ -22,12 +22,13 @@ const NOT_IN_NAME = /[^\x21-\x7e]/;
 const LINE_BREAK = /[\r\n]/;
 const BLANKS = ' \t\r\n';
 const PROBLEM = Symbol('problem');
+const RAW = Symbol('raw');
 /** Invalid UTF-8 becomes U+FFFD, as in the library. */
 const UTF8 = new TextDecoder();
 /** The library removes a byte order mark at the beginning of a subject, so a reply would go to another subject. */
 const SUBJECT_UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
-type CheckedHeaders = MsgHdrsImpl & { [PROBLEM]?: string };
+type CheckedHeaders = MsgHdrsImpl & { [PROBLEM]?: string; [RAW]?: Uint8Array };
 
 /** A message whose headers are read by `decodeHeaders`. */
 class SafeMessage extends MsgImpl {
@@ -81,9 +82,9 @@ export function installHeaderDecoder(socket: NatsSocket): void {
  */
 export function readStoredMessage(message: StoredMessage): StoredMessage {
   const { hdrs, data } = (message as StoredMsgImpl).smr.message;
-  const { seq, time } = message;
+  const { subject, seq, time } = message;
   // `hdrs` and `data` are missing when they are empty, although the type says otherwise.
-  return { seq, time, header: decodeHeaders(Buffer.from(hdrs ?? '', 'base64')), data: Buffer.from(data ?? '', 'base64') };
+  return { subject, seq, time, header: decodeHeaders(Buffer.from(hdrs ?? '', 'base64')), data: Buffer.from(data ?? '', 'base64') };
 }
 
 /** The first decoding error. When it is defined, the headers are incomplete: do not use them. */
@@ -108,7 +109,17 @@ export function decodeHeaders(bytes: Uint8Array): MsgHdrsImpl {
     setProblem(headers, problem);
     break;
   }
+  if (headers[PROBLEM] !== undefined) headers[RAW] = bytes;
   return headers;
+}
+
+/** The received bytes of headers that have a `headerProblem`. Empty for other headers. */
+export function rawHeadersOf(headers: Headers | undefined): Uint8Array {
+  return (headers as CheckedHeaders | undefined)?.[RAW] ?? new Uint8Array(0);
+}
+
+export function encodeHeaders(headers: Headers): Uint8Array {
+  return (headers as MsgHdrsImpl).encode();
 }
 
 function setProblem(headers: CheckedHeaders, problem: string): void {

@@ -4,7 +4,13 @@ import type { Headers, Message } from './message.ts';
 export interface StreamInfo {
   readonly config: StreamConfig;
   readonly created: string;
-  readonly state: { readonly messages: number; readonly bytes: number; readonly last_seq: number };
+  readonly state: {
+    readonly messages: number;
+    readonly bytes: number;
+    readonly last_seq: number;
+    /** Number of messages for each subject that matches `subjects_filter`. */
+    readonly subjects?: Readonly<Record<string, number>>;
+  };
 }
 
 export interface StreamConfig {
@@ -20,7 +26,10 @@ export interface StreamConfig {
   readonly max_msgs: number;
   readonly max_bytes: number;
   readonly max_msgs_per_subject: number;
+  /** -1 = no limit. */
+  readonly max_msg_size: number;
   readonly duplicate_window: number;
+  readonly placement?: { cluster: string; tags: string[] };
   readonly mirror?: { readonly name: string };
   readonly sources?: readonly { readonly name: string }[];
   readonly subject_transform?: { readonly src?: string; readonly dest: string };
@@ -56,9 +65,9 @@ export interface ConsumerConfig {
 /** Manages streams and durable consumers. */
 export interface JetStreamManager {
   readonly streams: {
-    info(stream: string): Promise<StreamInfo>;
+    info(stream: string, options?: { readonly subjects_filter: string }): Promise<StreamInfo>;
     add(config: Partial<StreamConfig>): Promise<StreamInfo>;
-    purge(stream: string): Promise<{ readonly purged: number }>;
+    purge(stream: string, options?: { readonly filter: string }): Promise<{ readonly purged: number }>;
     /** Lists the streams that store the subject, page by page. */
     names(subject: string): { next(): Promise<string[]> };
     /** With `next_by_subj`, returns the first message from `seq` on that matches this pattern. */
@@ -73,6 +82,7 @@ export interface JetStreamManager {
 
 /** A message that was read from a stream without a consumer. */
 export interface StoredMessage {
+  readonly subject: string;
   readonly seq: number;
   readonly time: Date;
   readonly header: Headers;

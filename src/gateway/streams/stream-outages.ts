@@ -1,0 +1,49 @@
+import type { ApiError } from '../../common/errors.ts';
+import type { AnyCall } from '../api/cluster-client.ts';
+import type { Clusters } from '../api/clusters.ts';
+import { constantOf, findSchemaProblems } from '../checks/route-schemas.ts';
+import { AmbiguousKind } from '../clusters/kind-catalog.ts';
+import { NotJoined } from '../clusters/membership.ts';
+import { ProgramUnavailable } from '../clusters/reply-errors.ts';
+import type { RouteConfig } from '../config/index.ts';
+import type { LiveSchemas } from '../schemas/live-schemas.ts';
+import { KindNotDescribed } from '../schemas/schemas.ts';
+
+/**
+ * Decides when a message waits without using its attempts. Such a wait has no limit, so its cause must be one that the gateway sees itself,
+ * and that the message cannot choose. The code of an error proves neither: an actor can reply with any code.
+ */
+export interface StreamOutages {
+  /** Why the call cannot succeed now. It is not sent then. Undefined if the gateway sees no cause. */
+  of(call: AnyCall): string | undefined;
+  /** Whether an outage has caused this error. @param sinceMs when the previous attempt failed, in ms of `performance.now` */
+  explains(error: ApiError, call: AnyCall, sinceMs: number): boolean;
+}
+
+/** @param ignoreCase see `compileRoute` */
+export function outagesOf(
+  route: RouteConfig,
+  clusters: Pick<Clusters, 'resolve' | 'outage' | 'hasConfirmed'>,
+  schemas: Pick<LiveSchemas, 'current'>,
+  ignoreCase: boolean,
+): StreamOutages {
+  const isFixed = route.kind === undefined || constantOf(route.kind) !== undefined;
+  const of = (call: AnyCall): string | undefined => {
+    // A message can name a kind that will never have a host, or never have one meaning.
+    return 'kind' in call && (isFixed || clusters.resolve(call).membership !== undefined) ? clusters.outage(call) : undefined;
+  };
+  return {
+    of,
+    explains: (error, call, sinceMs) => {
+      // A message that may have reached its actor may also have caused the outage, for example by crashing the last host.
+      if (error.outcome !== 'not-applied') return false;
+      if (error instanceof NotJoined || of(call) !== undefined) return true;
+      // The identity and the method are parts of the subject. If the program handles other calls, only this subject has no subscriber.
+      if (error instanceof ProgramUnavailable) return 'kind' in call && !clusters.hasConfirmed(call, sinceMs);
+      if (error instanceof AmbiguousKind || error instanceof KindNotDescribed) return isFixed;
+      // No member hosts topics.
+      if (error.code === 'NO_SUCH_KIND') return 'topic' in call;
+      return error.code === 'BAD_REQUEST' && [...findSchemaProblems(route, schemas.current, ignoreCase)].length > 0;
+    },
+  };
+}
