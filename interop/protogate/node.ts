@@ -48,6 +48,7 @@ export async function startPeer(options: PeerOptions, dependencies: PeerDependen
       cluster: options.cluster,
       provider: consul({ url: options.consul }),
       kinds: kindsNamed(options.kinds),
+      hostTopics: true,
       types: HELLO_TYPES,
       remote: remoteOptions,
       logger,

@@ -107,10 +107,10 @@ describe('cluster traps', { concurrency: true }, () => {
         for (const name of names) assert.equal(await add(name), 2);
       });
 
-      it('list only the topic kind for a member without kinds', async () => {
+      it('list only the kind of fallback topics for a member without kinds', async () => {
         for (const peer of peers) {
           const us = (await listed(peer)).find(({ id }) => id === cluster.memberId);
-          assert.deepEqual([us?.id, us?.kinds ?? []], [cluster.memberId, ['prototopic']]);
+          assert.deepEqual([us?.id, us?.kinds ?? []], [cluster.memberId, ['protogate-topic']]);
         }
       });
 

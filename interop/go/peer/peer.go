@@ -42,6 +42,7 @@ type node struct {
 
 type options struct {
 	host, advertise, cluster, consul, lookup, kinds string
+	topicStore                                      string
 	port                                            int
 	log                                             slog.Level
 	client                                          bool
@@ -58,6 +59,7 @@ func parseOptions() *options {
 	flag.StringVar(&o.consul, "consul", "http://127.0.0.1:8500", "`URL`, or none for remote only")
 	flag.StringVar(&o.lookup, "lookup", "disthash", "identity lookup; the library has only this one")
 	flag.StringVar(&o.kinds, "kinds", "", "comma-separated: Hello,Counter,Failing,Slow")
+	flag.StringVar(&o.topicStore, "topic-store", "", "`FOLDER` in which topics keep their subscribers")
 	flag.TextVar(&o.log, "log", slog.LevelWarn, "`LEVEL`: debug, info, warn, error")
 	flag.BoolVar(&o.client, "client", false, "cluster client: not registered, no gossip")
 	flag.DurationVar(&o.idle, "idle", time.Minute, "idle stop of grains")
@@ -117,6 +119,9 @@ func (n *node) start(o *options) {
 	kinds, err := grainKinds(o.kinds, o.idle)
 	if err != nil {
 		usage(err.Error())
+	}
+	if o.topicStore != "" {
+		kinds = append(kinds, topicStore{o.topicStore}.kind(n.system.Logger()))
 	}
 	n.cluster = cluster.New(n.system, cluster.Configure(o.cluster, provider, disthash.New(), remoteConfig,
 		cluster.WithKinds(kinds...),

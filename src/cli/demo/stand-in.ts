@@ -31,6 +31,7 @@ export class StandIn {
       // The gateway has not joined yet, so this member cannot ask it for the lookup.
       lookup: dialect === 'csharp' ? 'partition-activator' : 'disthash',
       remote: { port },
+      hostTopics: true,
       kinds: services.map(kindOf),
       types: [this.#sayHello.input.typeName, this.#sayHello.output.typeName],
     });

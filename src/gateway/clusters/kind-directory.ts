@@ -1,12 +1,12 @@
 import { addressOf, ClusterTopology } from '../../member/cluster/index.ts';
-import { TOPIC_KIND } from '../../member/dialects/index.ts';
+import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../member/dialects/index.ts';
 import { REMINDERS_KIND } from '../../member/state/reminders.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import { homeClusterOf, markedProgram } from './markers.ts';
 
-/** Kinds of the framework: topics, which every member hosts, reminders, and names that begin with `$`. */
+/** Kinds of the framework: topics, reminders, and names that begin with `$`. */
 export function isSystemKind(kind: string): boolean {
-  return kind === TOPIC_KIND || kind === REMINDERS_KIND || kind.startsWith('$');
+  return kind === TOPIC_KIND || kind === FALLBACK_TOPIC_KIND || kind === REMINDERS_KIND || kind.startsWith('$');
 }
 
 /** The kinds of one cluster and their hosts. Kinds that a gateway only forwards to another cluster are not included (docs/federation.md). */

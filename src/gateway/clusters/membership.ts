@@ -17,7 +17,14 @@ import {
   type Persistence,
   replyAfterLoss,
 } from '../../member/cluster/index.ts';
-import { type Dialect, dialects, isClusterDialect, MultipleActivations, TOPIC_KIND } from '../../member/dialects/index.ts';
+import {
+  type Dialect,
+  dialects,
+  FALLBACK_TOPIC_KIND,
+  isClusterDialect,
+  MultipleActivations,
+  TOPIC_KIND,
+} from '../../member/dialects/index.ts';
 import { SaveFailed } from '../../member/state/exclusive-saves.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import { MAX_KINDS } from '../api/max-kinds.ts';
@@ -82,6 +89,8 @@ export class Membership {
   #checked: Cluster | undefined;
   #port: number;
   #wasRefusedAsMember = false;
+  /** Outlives the cluster object, so that joining again does not bring back the fallback topics. */
+  #hasSeenTopicHost = false;
   #evictions = 0;
 
   constructor(config: MembershipConfig, deps: MembershipDeps) {
@@ -315,12 +324,14 @@ export class Membership {
     const kinds = [...this.#kindsOfSources(true), ...changing];
     this.#hostedNames = namesOf(changing);
     const options = clusterOptions(this.config, limits, certificates);
+    const hostsTopics = this.config.hostTopics === true && !this.isOnlyClient;
     const cluster: Cluster = new Cluster({
       ...options,
       ...{ dialect: this.dialect, logger: this.#logger, kinds, store, metrics, telemetry },
       remote: { ...options.remote, port: this.#port },
       provider: providerOf(this.config, certificates, () => this.#allowsOtherDialect()),
-      role: this.config.role ?? (kinds.length > 0 ? 'member' : 'client'),
+      role: this.config.role ?? (kinds.length > 0 || hostsTopics ? 'member' : 'client'),
+      hostTopics: hostsTopics || (this.config.hostTopics === undefined && !this.#hasSeenTopicHost ? undefined : false),
       checkMembers: (members) => this.#checkMembers(cluster, members),
       onDelayed: (reason) => this.#rejoin.report(reason),
       onEvicted: (reason) => {
@@ -353,7 +364,7 @@ export class Membership {
   #onJoined(): void {
     const { members, memberId } = this.cluster;
     const hostsActors = members.some(
-      ({ id, kinds }) => id === memberId && kinds.some((kind) => kind !== TOPIC_KIND && !kind.startsWith('$')),
+      ({ id, kinds }) => id === memberId && kinds.some((kind) => kind !== FALLBACK_TOPIC_KIND && !kind.startsWith('$')),
     );
     if (hostsActors && this.dialect.canEvictItself && !('kubernetes' in this.config.provider))
       this.#logger.info(
@@ -371,6 +382,7 @@ export class Membership {
   }
 
   #onTopology(topology: ClusterTopology): void {
+    this.#hasSeenTopicHost ||= topology.members.some(({ kinds }) => kinds.includes(TOPIC_KIND));
     this.#directory = new KindDirectory(topology, this.#hiddenKinds());
     this.#types.declare(this.cluster, this.#directory);
     this.#watchers.emit();

@@ -100,6 +100,11 @@ const membership = z
       .enum(['round-robin', 'local-affinity'])
       .describe('Placement with lookup partition-identity: round-robin (default) or local-affinity')
       .exactOptional(),
+    hostTopics: flag()
+      .describe(
+        'true = host a share of the topics, as a member; false = never; default: only until the gateway has seen another member that hosts them',
+      )
+      .exactOptional(),
     tls: z
       .strictObject({
         cert: path().describe('Certificate of this member (PEM file)'),
@@ -148,6 +153,12 @@ const membership = z
     }
     if (value.role === 'member' && value.lookup === 'storage') {
       report(['role'], 'must be client with lookup storage: clusters that store identities accept only clients');
+    }
+    if (value.hostTopics !== undefined && !isClusterDialect(dialect)) {
+      report(['hostTopics'], 'is not supported with dialect classic: Kotlin nodes have no topics');
+    }
+    if (value.hostTopics === true && (value.role === 'client' || value.lookup === 'storage')) {
+      report(['hostTopics'], 'must not be true, because this gateway is only a client there');
     }
     if (value.memberTtl !== undefined && !isClusterDialect(dialect)) {
       report(['memberTtl'], 'is not supported with dialect classic: this gateway is not registered there');

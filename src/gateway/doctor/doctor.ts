@@ -19,6 +19,7 @@ import { memberChecks } from './members.ts';
 import { natsChecks } from './nats.ts';
 import { newPodReader } from './pods.ts';
 import { programChecks } from './programs.ts';
+import { sharedWorkCheck } from './shared-work.ts';
 
 /** All checks, in the order of their codes. A check can only be the cause of problems that later ones find. */
 export const CHECKS: readonly Check[] = [
@@ -29,6 +30,7 @@ export const CHECKS: readonly Check[] = [
   ...consulChecks,
   ...kubernetesChecks,
   ...memberChecks,
+  sharedWorkCheck,
   ...kindChecks,
   ...dependencyChecks,
   ...natsChecks,

@@ -69,6 +69,7 @@ export class MemberNode implements KitNode {
       cluster,
       provider: consul({ url: consulUrl }),
       kinds: [echo],
+      hostTopics: true,
       logger: silentLogger,
       remote: { host, transport },
       ...(lookup && { lookup }),

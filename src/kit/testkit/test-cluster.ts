@@ -90,6 +90,7 @@ export class TestCluster implements AsyncDisposable {
           dialect: 'csharp',
           cluster: 'test',
           gossipIntervalMs: INTERVAL_MS,
+          hostTopics: true,
           ...options,
           clock: this.clock,
           metrics: this.#activity,

@@ -66,7 +66,15 @@ export interface ClusterOptions {
    */
   readonly store?: Persistence | undefined;
   /**
-   * Stores the subscribers of the pub-sub topics that this member hosts.
+   * Whether this member hosts a share of the pub-sub topics. It cannot read the store in which C# or Go members keep subscribers.
+   * - `true`: always. For clusters without C# and Go members, or with the same `subscriberStore` in all members.
+   * - `false`: never. While no other member hosts topics, `publish` and `subscribe` reject with NO_SUCH_KIND. A client can set it too.
+   * @default true with a `subscriberStore`. Otherwise only until this process has seen a member that hosts topics. Until then, `publish`
+   * rejects with UNREACHABLE if the topic has no subscriber (docs/pub-sub.md#who-hosts-topics)
+   */
+  readonly hostTopics?: boolean | undefined;
+  /**
+   * Stores the subscribers of the pub-sub topics that this member hosts. All members that host topics need the same store.
    * @default none, as in C# and Go: the subscribers are lost when a topic moves or stops
    */
   readonly subscriberStore?: SubscriberStore;
@@ -140,6 +148,7 @@ const KNOWN: Readonly<Record<keyof ClusterOptions, true>> = {
   idleTimeoutMs: true,
   maxActivations: true,
   store: true,
+  hostTopics: true,
   subscriberStore: true,
   remote: true,
   types: true,
@@ -168,8 +177,10 @@ export function checkOptionNames(options: ClusterOptions): void {
   throw new ProtogateError('CONFIG_INVALID', `new Cluster: unknown option ${unknown}${hint}`);
 }
 
-/** Warns if the kinds may use another copy of protogate. @throws CONFIG_INVALID if a client has kinds */
-export function checkKinds({ cluster, kinds }: ClusterOptions, isClient: boolean, logger: Logger): void {
+/** Warns if the kinds may use another copy of protogate. @throws CONFIG_INVALID if a client has kinds or topics */
+export function checkKinds({ cluster, kinds, hostTopics }: ClusterOptions, isClient: boolean, logger: Logger): void {
+  if (isClient && hostTopics === true)
+    throw new ProtogateError('CONFIG_INVALID', `${cluster}: a client hosts no topics: remove hostTopics, or role: client`);
   if (kinds === undefined) return;
   const copy = anotherCopy();
   if (copy !== undefined)

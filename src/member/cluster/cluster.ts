@@ -24,7 +24,7 @@ import type { MemberNews } from './gossip/gossip.ts';
 import { Hosting } from './hosting.ts';
 import { checkAdvertisedAddress } from './liveness/advertised-address.ts';
 import { MemberConnections } from './liveness/member-connections.ts';
-import { addressOf, type Member, newClientId } from './members/member.ts';
+import { addressOf, type Member, newClientId, newFallbackId } from './members/member.ts';
 import { MemberList } from './members/member-list.ts';
 import { Registration } from './members/registration.ts';
 import { Suspension } from './members/suspension.ts';
@@ -76,11 +76,13 @@ export class Cluster {
     this.#logger = options.logger ?? consoleLogger();
     const isClient = isClusterDialect(dialect) && options.role === 'client';
     checkKinds(options, isClient, this.#logger);
+    const { hostTopics = options.subscriberStore && !isClient ? true : undefined } = options;
     this.system = new ActorSystem({
       logger: this.#logger,
       timeoutHint: dialect.timeoutHint,
       nodeClock: systemClock,
       ...(options.clock && { clock: options.clock }),
+      ...(isClusterDialect(dialect) && hostTopics !== true && { id: newFallbackId() }),
       ...(isClient && { id: newClientId() }),
       ...(options.metrics && { metrics: options.metrics }),
     });
@@ -142,7 +144,7 @@ export class Cluster {
       onDelayed: (reason) => options.onDelayed?.(reason),
     });
     if (isClusterDialect(dialect)) {
-      this.#pubSub = new PubSub({ ...parts, dialect, store: options.subscriberStore, cluster: this });
+      this.#pubSub = new PubSub({ ...parts, dialect, hostTopics, store: options.subscriberStore, cluster: this });
       this.#broadcast = new Broadcast({
         ...parts,
         dialect,

@@ -4,6 +4,8 @@ import { type EncodedMessage, MessageMemory, type PID, SizedMessage } from '../a
 
 /** The kind of topics. The identity is the name of the topic. Every member hosts this kind. */
 export const TOPIC_KIND = 'prototopic';
+/** The kind of topics that only protogate calls (`TopicHosts`). It has no `$`, because a pod needs a label with a kind to count as a Go member. */
+export const FALLBACK_TOPIC_KIND = 'protogate-topic';
 
 /** An actor or a virtual actor that receives the messages of a topic. */
 export type Subscriber = { readonly pid: PID } | { readonly identity: string; readonly kind: string };

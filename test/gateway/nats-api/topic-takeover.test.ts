@@ -23,7 +23,7 @@ const PERMISSIONS = `authorization { users: [
 
 it('a gateway takes over a topic from one that is frozen, killed or refused by NATS, and no message is published twice', async (context) => {
   const rig = await Rig.forTest(context, { natsConfig: PERMISSIONS, client: { user: 'client', pass: 'secret' } });
-  const publisher = await rig.join('m', { types: [TYPE] });
+  const publisher = await rig.join('m', { types: [TYPE], hostTopics: true });
   const topic = 'prices';
   const config = { memberships: [rig.membership('m', { wire: { types: [TYPE] } })], routes: [{ topic, subject: `out.${topic}` }] };
   const start = (user = 'gateway') => rig.gatewayProcess({ ...config, nats: { url: rig.natsUrl(user, 'secret') } });

@@ -85,7 +85,7 @@ it('no message type fills the memory or the log, or stops the event loop', async
   const { consul, nats } = rig;
   process.env['FLOOD_PORT'] = String(port);
   const gateway = await rig.gatewayProcess({
-    memberships: DIALECTS.map((dialect) => rig.membership(dialect, { dialect })),
+    memberships: DIALECTS.map((dialect) => rig.membership(dialect, { dialect, ...(dialect !== 'classic' && { hostTopics: true }) })),
     nats: {},
     http: {},
     host: 'test/soak/flood/victim-module.ts',

@@ -14,7 +14,7 @@ export interface HostedKindsOptions {
 }
 
 /**
- * The kinds that a member hosts, by the name that it advertises. Every member hosts topics.
+ * The kinds that a member hosts, by the name that it advertises. One of them is for topics.
  * @throws CONFIG_INVALID if two kinds have the same name
  */
 export function hostedKinds({ cluster, dialect, kinds, pubSub, memberIdAt }: HostedKindsOptions): ReadonlyMap<string, ClusterKind> {

@@ -32,6 +32,19 @@ export function isClientId(id: string): boolean {
   return id.startsWith(CLIENT_ID);
 }
 
+/** A random UUID has the version 4 at this place, also in C#. */
+const FALLBACK_ID = /^[0-9a-f]{12}8[0-9a-f]{19}$/;
+
+/** The id of a member that does not host the topic kind: a UUID of version 8. A static member list learns only the id of a node. */
+export function newFallbackId(): string {
+  const id = randomUUID().replaceAll('-', '');
+  return `${id.slice(0, 12)}8${id.slice(13)}`;
+}
+
+export function isFallbackId(id: string): boolean {
+  return FALLBACK_ID.test(id);
+}
+
 /** The routing key of a member: `host:port`, exactly as it advertises itself, without brackets or name resolution. */
 export function addressOf(member: Pick<Member, 'host' | 'port'>): string {
   return `${member.host}:${member.port}`;

@@ -21,12 +21,12 @@ import {
   type PubSubBatch,
   type Subscriber,
   type SubscriberDeliveryReport,
-  TOPIC_KIND,
   UnsubscribeRequest,
 } from '../../dialects/index.ts';
 import type { ActorCalls } from '../calls/actor-calls.ts';
 import type { BatchReader } from './batch-reader.ts';
 import { subscriberKey } from './subscriber-store.ts';
+import type { TopicHosts } from './topic-hosts.ts';
 
 /** Time limit for a subscriber to confirm a batch, in ms, as in C# and Go. */
 const SUBSCRIBER_TIMEOUT_MS = 5000;
@@ -46,6 +46,7 @@ export interface DeliveryActorDeps {
   readonly system: ActorSystem;
   readonly reader: BatchReader;
   readonly cluster: ActorCalls;
+  readonly hosts: Pick<TopicHosts, 'kind'>;
   /** See PubSubDialect. */
   readonly takesReports: boolean;
   /** Ids of system actors. They are never subscribers. */
@@ -166,9 +167,9 @@ export class DeliveryActor implements Actor {
   }
 
   #notifyTopic(topic: string, message: object): void {
-    const { cluster, system } = this.#deps;
+    const { cluster, hosts, system } = this.#deps;
     cluster
-      .request(topic, TOPIC_KIND, message, { timeoutMs: REPORT_TIMEOUT_MS })
+      .request(topic, hosts.kind, message, { timeoutMs: REPORT_TIMEOUT_MS })
       .catch((err: unknown) => system.logger.debug({ topic, err }, 'failing subscribers could not be reported to the topic'));
   }
 }

@@ -1,5 +1,5 @@
 import { ByteBudget } from '../../../common/byte-budget.ts';
-import { notApplied, ProtogateError } from '../../../common/errors.ts';
+import { inPlaceOf, notApplied, ProtogateError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import {
   type ActorSystem,
@@ -18,6 +18,7 @@ import {
 import {
   Acknowledge,
   type ClusterDialect,
+  FALLBACK_TOPIC_KIND,
   Initialize,
   PublishResponse,
   PublishStatus,
@@ -41,6 +42,7 @@ import { DeliveryActor } from './delivery-actor.ts';
 import { noStore, type SubscriberStore, subscriberKey } from './subscriber-store.ts';
 import { SubscribingActor } from './subscribing-actor.ts';
 import { TopicActor, type TopicActorDeps } from './topic-actor.ts';
+import { TopicHosts } from './topic-hosts.ts';
 
 /** Interval in which subscriptions of local actors are renewed, in ms. */
 const RENEW_INTERVAL_MS = 10_000;
@@ -50,6 +52,7 @@ const MAX_PENDING_BATCHES = 100_000;
 const MAX_SUBSCRIBER_BYTES = 128 * 1024 * 1024;
 /** Maximum size of a batch. The rest of a 4 MiB frame is for the list of subscribers. */
 const MAX_BATCH_BYTES = 3 * 1024 * 1024;
+const NO_HOSTS = 'start the C# or Go members. If the cluster has none, set memberships[].hostTopics (library: hostTopics) to true';
 
 /** Receives published messages one by one: an object if the type has a codec, otherwise an EncodedMessage. */
 export type SubscriberHandler = (message: unknown, ctx: Context) => void | Promise<void>;
@@ -68,6 +71,8 @@ export interface PubSubDeps {
   readonly dialect: ClusterDialect;
   readonly members: MemberList;
   readonly logger: Logger;
+  /** See `ClusterOptions.hostTopics`. */
+  readonly hostTopics: boolean | undefined;
   readonly store: SubscriberStore | undefined;
   readonly cluster: ActorCalls;
 }
@@ -77,10 +82,11 @@ export interface PubSubDeps {
  * once: while a subscriber, its member, or the member with the topic is unavailable, the subscriber misses messages.
  */
 export class PubSub {
-  /** The kind of the topic actors. Every member hosts it. */
+  /** The kind of the topic actors. A member hosts it. */
   readonly topics: ClusterKind;
   readonly #deps: PubSubDeps;
   readonly #reader: BatchReader;
+  readonly #hosts: TopicHosts;
   /** Subscriptions of actors in this process. */
   readonly #localSubscriptions = new Map<string, { readonly topic: string; readonly pid: PID; readonly controller: AbortController }>();
   #timer: NodeJS.Timeout | undefined;
@@ -89,6 +95,7 @@ export class PubSub {
     const { cluster, dialect, logger, members, remote, store = noStore } = deps;
     const { guard, serialization, stats } = remote;
     this.#deps = deps;
+    this.#hosts = new TopicHosts(deps.hostTopics);
     this.#reader = new BatchReader(serialization, stats, logger);
     for (const [type, codec] of dialect.pubSub.codecs) serialization.registerClass(type, codec);
     const topicDeps: TopicActorDeps = {
@@ -96,22 +103,27 @@ export class PubSub {
       dialect,
       members,
       guard,
-      store,
+      hosts: this.#hosts,
+      // Fallback topics must not change the lists of the real topics.
+      store: deps.hostTopics === true ? store : noStore,
       reader: this.#reader,
       logger,
       subscriberBytes: new ByteBudget(MAX_SUBSCRIBER_BYTES),
       isConnected: (address) => remote.isConnected(address) || remote.knownPeers.hasStreamFrom(address),
     };
-    this.topics = { names: TOPIC_KIND, create: ({ identity }) => new TopicActor(identity, topicDeps) };
+    this.topics = { names: this.#hosts.hostedKind, create: ({ identity }) => new TopicActor(identity, topicDeps) };
+  }
+
+  /** Whether this process uses fallback topics, because it has never seen a member that hosts topics (`ClusterOptions.hostTopics`). */
+  get usesFallback(): boolean {
+    return this.#hosts.usesFallback;
   }
 
   /** Returns a kind whose actors also accept batches of published messages. */
   subscribing(kind: ClusterKind): ClusterKind {
-    if (kindName(kind, this.#deps.dialect.name) === TOPIC_KIND)
-      throw new ProtogateError(
-        'CONFIG_INVALID',
-        `the kind ${TOPIC_KIND} is reserved for topics: to store subscribers, set subscriberStore`,
-      );
+    const name = kindName(kind, this.#deps.dialect.name);
+    if (name === TOPIC_KIND || name === FALLBACK_TOPIC_KIND)
+      throw new ProtogateError('CONFIG_INVALID', `the kind ${name} is reserved for topics: to store subscribers, set subscriberStore`);
     return { ...kind, create: (init) => new SubscribingActor(kind.create(init), this.#reader) };
   }
 
@@ -121,12 +133,15 @@ export class PubSub {
     const { pubSubDelivery } = dialect.names;
     const { protectedIds } = remote;
     const { takesReports } = dialect.pubSub;
-    const actor = () => new DeliveryActor({ system, reader: this.#reader, cluster, takesReports, protectedIds });
+    const actor = () => new DeliveryActor({ system, reader: this.#reader, cluster, hosts: this.#hosts, takesReports, protectedIds });
     const mailbox = boundedMailbox({ limit: MAX_PENDING_BATCHES });
     system.root.spawnNamed(Props.fromProducer(actor).withMailbox(mailbox), pubSubDelivery);
     protectedIds.add(pubSubDelivery);
     this.#timer = setInterval(() => this.#renew(), RENEW_INTERVAL_MS).unref();
-    system.eventStream.subscribe(ClusterTopology, () => this.#renew());
+    system.eventStream.subscribe(ClusterTopology, ({ members }) => {
+      this.#hosts.update(members);
+      this.#renew();
+    });
   }
 
   close(): void {
@@ -142,7 +157,8 @@ export class PubSub {
   /**
    * Publishes messages. Resolves when the topic has accepted them, before the subscribers receive them. Each subscriber receives them in
    * order.
-   * @throws UNREACHABLE (no member is available, or with C# a subscribed virtual actor cannot be found);
+   * @throws UNREACHABLE (no member is available, a fallback topic has no subscriber, or with C# a subscribed virtual actor cannot be
+   * found); NO_SUCH_KIND (no member hosts topics);
    * TIMEOUT; TOO_LARGE; WIRE_REFUSED (peers may not know the type); the signal's reason
    */
   async publishBatch(topic: string, messages: readonly unknown[], options?: ClusterRequestOptions): Promise<void> {
@@ -159,7 +175,7 @@ export class PubSub {
    * The topic is an actor itself. When it moves or restarts, it loses its subscribers, unless a `SubscriberStore` keeps them. Subscriptions
    * of handlers and of actors in this process are therefore renewed after each member change and every 10 s. Subscriptions of virtual
    * actors are not renewed.
-   * @throws TIMEOUT; UNREACHABLE; the signal's reason
+   * @throws TIMEOUT; UNREACHABLE; NO_SUCH_KIND (no member hosts topics); the signal's reason
    */
   async subscribe(topic: string, to: SubscriberHandler | Subscriber | PID, options?: ClusterRequestOptions): Promise<Subscription> {
     const spawned = typeof to === 'function' ? this.#deps.system.root.spawn(Props.fromFunction((ctx) => handle(to, ctx))) : undefined;
@@ -206,7 +222,16 @@ export class PubSub {
       throw notApplied(
         new ProtogateError('TOO_LARGE', `a batch of ${bytes} bytes for the topic ${topic}; publish at most ${MAX_BATCH_BYTES} at a time`),
       );
+    const isFallback = this.usesFallback;
     const { status } = await this.#request(topic, new PubSubBatch(messages), PublishResponse, options);
+    if (status !== PublishStatus.Ok && isFallback)
+      throw new ProtogateError(
+        'UNREACHABLE',
+        `no member hosts topics, and the fallback for ${topic} has no subscribers or cannot deliver`,
+        {
+          remedy: NO_HOSTS,
+        },
+      );
     if (status !== PublishStatus.Ok)
       throw new ProtogateError('UNREACHABLE', `the topic ${topic} could not deliver: a virtual actor subscribed to it cannot be found`);
   }
@@ -221,7 +246,10 @@ export class PubSub {
   }
 
   async #request<T>(topic: string, message: object, replyType: new () => T, options: ClusterRequestOptions | undefined): Promise<T> {
-    const reply = await this.#deps.cluster.request(topic, TOPIC_KIND, message, options);
+    const reply = await this.#deps.cluster.request(topic, this.#hosts.kind, message, options).catch((error: unknown) => {
+      if (!(error instanceof ProtogateError) || error.code !== 'NO_SUCH_KIND') throw error;
+      throw inPlaceOf(error, new ProtogateError('NO_SUCH_KIND', `no member hosts the topic ${topic}`, { remedy: NO_HOSTS }));
+    });
     if (reply instanceof replyType) return reply;
     throw new ProtogateError(
       'WIRE_MALFORMED',
@@ -244,7 +272,7 @@ export class PubSub {
         continue;
       }
       cluster
-        .request(topic, TOPIC_KIND, new SubscribeRequest({ pid }), { timeoutMs: RENEW_INTERVAL_MS, signal: controller.signal })
+        .request(topic, this.#hosts.kind, new SubscribeRequest({ pid }), { timeoutMs: RENEW_INTERVAL_MS, signal: controller.signal })
         .catch((err: unknown) => {
           if (!controller.signal.aborted) logger.warn({ topic, pid: pid.toString(), err }, 'a subscription could not be renewed; retrying');
         });

@@ -28,6 +28,7 @@ import {
   SubscribeRequest,
   SubscribeResponse,
   type Subscriber,
+  TOPIC_KIND,
   UnsubscribeRequest,
   UnsubscribeResponse,
 } from '../../dialects/index.ts';
@@ -40,6 +41,7 @@ import type { MemberList } from '../members/member-list.ts';
 import { ClusterTopology } from '../members/topology.ts';
 import type { BatchReader } from './batch-reader.ts';
 import { type SubscriberStore, subscriberKey } from './subscriber-store.ts';
+import type { TopicHosts } from './topic-hosts.ts';
 
 /** Maximum number of subscribers of one topic. Further subscriptions get no reply. */
 const MAX_SUBSCRIBERS = 65_536;
@@ -52,11 +54,14 @@ const MAX_MISSES = 5;
  * non-members could use up the activations of this member.
  */
 const TOPIC_BYTES = 4096;
+/** Pause before a fallback topic sends subscriptions to the real topic again, in ms. */
+const HAND_OVER_RETRY_MS = 1000;
 /** Maximum delay of a Node.js timer. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface TopicActorDeps {
-  readonly cluster: Pick<ActorCalls, 'get'>;
+  readonly cluster: ActorCalls;
+  readonly hosts: TopicHosts;
   readonly dialect: ClusterDialect;
   readonly members: MemberList;
   readonly guard: Pick<WireGuard, 'contentRefusal' | 'declarePublished'>;
@@ -71,6 +76,11 @@ export interface TopicActorDeps {
 
 /** Sent by the topic to itself. */
 class SearchGone implements NotInfluenceReceiveTimeout {
+  readonly [notInfluenceReceiveTimeout] = true;
+}
+
+/** Sent by a fallback topic to itself. */
+class HandOver implements NotInfluenceReceiveTimeout {
   readonly [notInfluenceReceiveTimeout] = true;
 }
 
@@ -91,6 +101,7 @@ export class TopicActor implements VirtualActor {
   #topicBytes = 0;
   #unsubscribeTopology: (() => void) | undefined;
   #searchTimer: Timer | undefined;
+  #handOverTimer: Timer | undefined;
 
   constructor(topic: string, deps: TopicActorDeps) {
     this.#topic = topic;
@@ -109,8 +120,11 @@ export class TopicActor implements VirtualActor {
     if (message instanceof UnsubscribeRequest) return this.#unsubscribe(ctx, message.subscriber);
     if (message instanceof NotifyAboutFailingSubscribersRequest) return this.#removeFailing(ctx, message);
     if (message instanceof DeadLetterResponse) return this.#onDeadLetter(message);
-    if (message instanceof ClusterTopology)
+    if (message instanceof ClusterTopology) {
+      this.#handOverLater(ctx, 0);
       return this.#removePids(({ address }) => message.left.some((member) => addressOf(member) === address));
+    }
+    if (message instanceof HandOver) return this.#handOver(ctx);
     if (message instanceof SearchGone) return this.#searchGone(ctx);
     if (message instanceof Started) return this.#start(ctx);
     if (message instanceof Stopping || message instanceof Restarting) this.#stop();
@@ -146,6 +160,7 @@ export class TopicActor implements VirtualActor {
   #stop(): void {
     this.#unsubscribeTopology?.();
     this.#searchTimer?.cancel();
+    this.#handOverTimer?.cancel();
     for (const key of this.#subscribers.keys()) this.#remove(key);
   }
 
@@ -193,6 +208,32 @@ export class TopicActor implements VirtualActor {
     return members.byAddress(pid.address) === undefined && !isConnected(pid.address);
   }
 
+  get #isFallback(): boolean {
+    return this.#deps.hosts.hostedKind !== TOPIC_KIND;
+  }
+
+  /** Whether this is a fallback topic, and members that host the real topic exist or are expected. */
+  get #isReplaced(): boolean {
+    return this.#isFallback && !this.#deps.hosts.usesFallback;
+  }
+
+  #handOverLater({ self, system }: Context, delayMs: number): void {
+    if (!this.#isReplaced || this.#subscribers.size === 0) return;
+    this.#handOverTimer ??= system.nodeClock.setTimer(() => system.root.send(self, new HandOver()), delayMs);
+    this.#handOverTimer.unref();
+  }
+
+  /** Moves the subscriptions to the real topic, because virtual actors subscribe only once. Each stays here until it is confirmed there. */
+  async #handOver(ctx: Context): Promise<void> {
+    for (const [key, { subscriber }] of this.#subscribers) {
+      const reply = await this.#deps.cluster.request(this.#topic, TOPIC_KIND, new SubscribeRequest(subscriber)).catch(toError);
+      if (!(reply instanceof SubscribeResponse)) break;
+      this.#remove(key);
+    }
+    this.#handOverTimer = undefined;
+    this.#handOverLater(ctx, HAND_OVER_RETRY_MS);
+  }
+
   #initialize(ctx: Context, { idleTimeoutMs = 0 }: Initialize): void {
     if (idleTimeoutMs > 0) ctx.setReceiveTimeout(Math.min(idleTimeoutMs, MAX_TIMER_MS));
     ctx.respond(new Acknowledge());
@@ -204,6 +245,10 @@ export class TopicActor implements VirtualActor {
     const isFromMember = this.#isFromMember(ctx);
     if ('pid' in subscriber && !isFromMember && this.#isOfMember(subscriber.pid)) {
       reader.refuse(this.#topic, {}, 'a node outside the cluster cannot subscribe actors of a member');
+      return;
+    }
+    if (this.#isReplaced) {
+      reader.refuse(this.#topic, {}, 'a fallback topic refused a subscription, because other members host the topics');
       return;
     }
     const existing = this.#subscribers.get(key);
@@ -234,7 +279,9 @@ export class TopicActor implements VirtualActor {
   }
 
   async #publish(ctx: Context, batch: PubSubBatch): Promise<void> {
-    const status = this.#checkMessages(ctx, batch) ? await this.#deliver(ctx, batch) : PublishStatus.Failed;
+    // The application may have stored subscribers and not have started yet. So a fallback topic confirms no message that nobody receives.
+    const isRefused = this.#isReplaced || (this.#isFallback && this.#subscribers.size === 0);
+    const status = !isRefused && this.#checkMessages(ctx, batch) ? await this.#deliver(ctx, batch) : PublishStatus.Failed;
     ctx.respond(new PublishResponse(status));
   }
 

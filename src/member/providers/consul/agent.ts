@@ -163,9 +163,9 @@ export class ConsulAgent {
   }
 
   /** Returns the names of the services that have an instance with this tag. Services that the token may not read are missing. */
-  async servicesTagged(tag: string): Promise<readonly string[]> {
+  async servicesTagged(...tags: readonly string[]): Promise<readonly string[]> {
     const services = await this.services();
-    return Object.keys(services).filter((name) => services[name]?.includes(tag));
+    return Object.keys(services).filter((name) => tags.some((tag) => services[name]?.includes(tag)));
   }
 
   /** Returns the tags of each service by its name. Services that the token may not read are missing. */

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../../common/errors.ts';
-import { TOPIC_KIND } from '../../dialects/index.ts';
+import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
 import type { ConsulAgent } from './agent.ts';
 import type { HealthCheck, HealthEntry } from './entries.ts';
 
@@ -81,8 +81,8 @@ export async function diagnose(agent: ConsulAgent, cluster: string, serviceId: s
  * @param joined clusters that this process has joined on purpose
  */
 export async function findOtherClusters(agent: ConsulAgent, cluster: string, joined = [cluster]): Promise<string | undefined> {
-  // Members of all dialects host topics, so this tag finds the clusters of all dialects.
-  const others = (await agent.servicesTagged(TOPIC_KIND)).filter((name) => !joined.includes(name)).sort();
+  // Each member has one of these kinds, so they find the clusters of all dialects.
+  const others = (await agent.servicesTagged(TOPIC_KIND, FALLBACK_TOPIC_KIND)).filter((name) => !joined.includes(name)).sort();
   const named = others.length > MAX_NAMED ? [...others.slice(0, MAX_NAMED), '…'] : others;
   return others.length === 0
     ? undefined

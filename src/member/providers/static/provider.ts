@@ -1,9 +1,9 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { pause, withTimeLimit } from '../../../common/waiting.ts';
-import { addressOf, isClientId, type Member } from '../../cluster/members/member.ts';
+import { addressOf, isClientId, isFallbackId, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/members/provider.ts';
-import { TOPIC_KIND } from '../../dialects/index.ts';
+import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
 
 /** `host:port`, optionally with the kinds hosted there, because the handshake of a node does not contain its kinds. */
 export type FixedMember = string | { readonly address: string; readonly kinds?: readonly string[] };
@@ -92,7 +92,7 @@ export class FixedProvider implements ClusterProvider {
   ) {
     this.#formsCluster = formsCluster;
     const { members, ...settings } = options;
-    this.#addresses = members.map((entry) => parseAddress(entry, formsCluster));
+    this.#addresses = members.map((entry) => parseAddress(entry));
     this.#identify = identify;
     this.#standingOf = standingOf;
     this.#logger = logger;
@@ -197,7 +197,8 @@ export class FixedProvider implements ClusterProvider {
       const isSameMember = this.#formsCluster && entry.member === undefined && entry.lostId === reply.id;
       if (entry.lostId !== reply.id) entry.lostId = undefined;
       if (entry.member?.id !== reply.id) entry.foundAt = isSameMember ? Number.POSITIVE_INFINITY : performance.now();
-      entry.member = { id: reply.id, host, port, kinds: [...(reply.kinds ?? entry.kinds)].sort() };
+      const topics = this.#formsCluster ? [isFallbackId(reply.id) ? FALLBACK_TOPIC_KIND : TOPIC_KIND] : [];
+      entry.member = { id: reply.id, host, port, kinds: [...new Set(reply.kinds ?? [...entry.kinds, ...topics])].sort() };
       if (isSameMember) this.#onLostMemberBack(entry.member);
     } catch (err) {
       if (signal.aborted) return;
@@ -292,7 +293,7 @@ export class FixedProvider implements ClusterProvider {
   }
 }
 
-function parseAddress(entry: FixedMember, hasTopics: boolean): ListedAddress {
+function parseAddress(entry: FixedMember): ListedAddress {
   const { address, kinds = [] } = typeof entry === 'string' ? { address: entry } : entry;
   const colon = address.lastIndexOf(':');
   const port = Number(address.slice(colon + 1));
@@ -301,7 +302,7 @@ function parseAddress(entry: FixedMember, hasTopics: boolean): ListedAddress {
   return {
     host: address.slice(0, colon),
     port,
-    kinds: hasTopics ? [...new Set([...kinds, TOPIC_KIND])] : kinds,
+    kinds,
     member: undefined,
     foundAt: 0,
     standing: 'silent',

@@ -121,7 +121,7 @@ for (const dialect of ['csharp', 'go'] as const) {
 
     it('keep running while they remember requests for deduplication; topics keep running while they have subscribers', async (context) => {
       // A cluster of one member, because topics can be on any member.
-      const testCluster = new TestCluster({ dialect, types: [call.typeName] });
+      const testCluster = new TestCluster({ dialect, hostTopics: true, types: [call.typeName] });
       context.after(() => testCluster.close());
       const [once, plain] = [new ActivationCounter(), new ActivationCounter()];
       const kinds = [kindOf('Once', once, { deduplicationWindowMs: 60_000 }), kindOf('Plain', plain)];

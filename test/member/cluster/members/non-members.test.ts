@@ -304,7 +304,7 @@ for (const dialect of ['csharp', 'go'] as const) {
       await eventually(() => nonMember.received.includes('actor.Touched'));
       assert.deepEqual(nonMember.received, ['actor.Touched']);
       // If a client of the cluster has cached the location of a virtual actor, it may send a request after the actor has stopped.
-      nonMember.out.write(batch('hello.HelloRequest', hello('x').data, 'prototopic/gone$1', new PID(nonMember.peer.address, 'me')));
+      nonMember.out.write(batch('hello.HelloRequest', hello('x').data, 'protogate-topic/gone$1', new PID(nonMember.peer.address, 'me')));
       await eventually(() => nonMember.received.includes('actor.DeadLetterResponse'));
     });
   });

@@ -20,7 +20,7 @@ describe('a batching producer', () => {
   const missingActor = { identity: 'x', kind: 'NotHosted' };
 
   before(async () => {
-    cluster = new Cluster({ dialect: 'csharp', cluster: 'producers', provider: fixed({ members: [] }) });
+    cluster = new Cluster({ dialect: 'csharp', cluster: 'producers', hostTopics: true, provider: fixed({ members: [] }) });
     await cluster.join();
     await cluster.pubSub.subscribe('numbers', (message) => void got.push(numberOf(message)));
     // In a C# cluster, each publish to this topic fails, because one of its subscribers cannot be found.

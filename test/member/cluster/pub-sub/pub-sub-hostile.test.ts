@@ -45,6 +45,7 @@ for (const dialect of ['csharp', 'go'] as const) {
         provider: fixed({ members: [] }),
         logger,
         kinds: [counting],
+        hostTopics: true,
         types: HELLO_TYPES,
         remote: { form: 'S' },
       });

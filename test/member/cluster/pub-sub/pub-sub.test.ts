@@ -103,7 +103,7 @@ for (const dialect of ['csharp', 'go'] as const) {
     });
     after(() => testCluster.close());
 
-    it('every member hosts topics', () => {
+    it('every member with a store hosts topics', () => {
       const kinds = members[0].members.map((member) => member.kinds.join());
       assert.deepEqual(kinds.sort(), ['Desk,Listener,prototopic', 'Listener,prototopic', 'prototopic']);
       const twice = { dialect, cluster: 'x', provider: fixed({ members: [] }), kinds: [{ ...listener, names: 'prototopic' }] };
@@ -304,7 +304,7 @@ for (const dialect of ['csharp', 'go'] as const) {
 
   describe(`a ${dialect} topic without a store`, () => {
     it('moves to another member, and local subscriptions are renewed', async (t) => {
-      const testCluster = new TestCluster({ dialect, types: HELLO_TYPES });
+      const testCluster = new TestCluster({ dialect, hostTopics: true, types: HELLO_TYPES });
       t.after(() => testCluster.close());
       const [first, second] = [await testCluster.join(), await testCluster.join()];
       await eventually(() => first.members.length === 2);

@@ -5,6 +5,7 @@ import { silentLogger } from '../../../../src/common/logger.ts';
 import { MessageEnvelope, PID, Props } from '../../../../src/member/actor/index.ts';
 import { noStore, type SubscriberStore } from '../../../../src/member/cluster/pub-sub/subscriber-store.ts';
 import { TopicActor, type TopicActorDeps } from '../../../../src/member/cluster/pub-sub/topic-actor.ts';
+import { TopicHosts } from '../../../../src/member/cluster/pub-sub/topic-hosts.ts';
 import { dialects, SubscribeRequest } from '../../../../src/member/dialects/index.ts';
 import { ManualClock, openSystem, quiet } from '../../actor/support.ts';
 
@@ -33,6 +34,7 @@ async function startTopics(t: TestContext, { count = 2, store = noStore }: { cou
     logger: silentLogger,
     subscriberBytes,
     isConnected: (address: string) => connected.has(address),
+    hosts: new TopicHosts(true),
   } as unknown as TopicActorDeps;
   const topics = Array.from({ length: count }, (_, i) => system.root.spawn(Props.fromProducer(() => new TopicActor(`news ${i}`, deps))));
   await quiet();

@@ -1,0 +1,57 @@
+import { addressOf } from '../../member/cluster/index.ts';
+import { FALLBACK_TOPIC_KIND, isClusterDialect } from '../../member/dialects/index.ts';
+import { isSystemKind } from '../clusters/kind-directory.ts';
+import type { Membership } from '../clusters/membership.ts';
+import type { Check, Finding, Subject } from './check.ts';
+import { listed } from './finding.ts';
+import { hostsActors } from './role.ts';
+
+/** Names the work that a member cannot leave to the application (docs/membership.md#what-a-member-takes-over). */
+export const sharedWorkCheck: Check = {
+  code: 'PG309',
+  group: 'members',
+  title: 'this gateway takes over no work of the other members',
+  run: (subject) =>
+    subject.memberships
+      .filter((each) => each.cluster.joined && isClusterDialect(each.dialect) && hostsActors(subject, each))
+      .flatMap((each) => Array.from(sharedWork(each, subject), (found) => ({ status: 'info', membership: each.name, ...found }) as const)),
+};
+
+function* sharedWork({ name, cluster }: Membership, { config }: Subject): Iterable<Omit<Finding, 'status'>> {
+  const { hostTopics, memberStrategy = 'round-robin' } = config.memberships.find((each) => each.name === name)!;
+  const others = cluster.members.filter(({ id, kinds }) => id !== cluster.memberId && !kinds.includes(FALLBACK_TOPIC_KIND));
+  if (others.length === 0) {
+    if (
+      hostTopics === undefined &&
+      cluster.pubSub.usesFallback &&
+      [...config.routes, ...config.streams.map(({ route }) => route)].some(({ topic }) => topic)
+    )
+      yield {
+        title: 'no member hosts topics, so this gateway uses fallback topics: subscribers that an application has stored get no messages',
+        remedy: 'set memberships[].hostTopics to false if C# or Go members belong to this cluster, and to true if not',
+      };
+    return;
+  }
+  if (hostTopics === true)
+    yield {
+      title: 'this gateway hosts a share of the topics: subscribers that other members have stored get no messages from these topics',
+      detail: `other hosts: ${listed(others.map(addressOf))}`,
+      remedy: 'remove memberships[].hostTopics if the application stores subscribers',
+    };
+  if (cluster.lookup === 'partition-identity')
+    yield {
+      title: `this gateway chooses the member for a share of all new actors, by ${memberStrategy}: strategies of the application do not apply there`,
+      remedy: 'set memberships[].memberStrategy to the strategy of the members. It cannot differ between kinds',
+    };
+  const shared = [...cluster.remote.hostedKinds].filter((kind) => !isSystemKind(kind) && others.some(({ kinds }) => kinds.includes(kind)));
+  if (shared.length > 0)
+    yield {
+      title: `this gateway runs a share of the actors of ${listed(shared)}, which other members host too`,
+      remedy: 'use the same logic and the same stored state in both, or rename the kind',
+    };
+  yield {
+    title:
+      'members wait for this gateway in gossip: a consensus on keys of the application is never reached, because the gateway sets none',
+    detail: 'the gateway is also in the member list, where an application can count it or choose it as its leader',
+  };
+}

@@ -1,0 +1,33 @@
+import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
+import type { Member } from '../members/member.ts';
+
+/**
+ * Decides where topics run (docs/pub-sub.md#who-hosts-topics). C# and Go members can keep subscribers in a store that this process cannot
+ * read, so their topics must not run here. A member cannot change its kinds while it is listed, and the others may join later. So it does not
+ * list their topic kind at all. It lists another kind that they never call: fallback topics, which are used until a member hosts real ones.
+ */
+export class TopicHosts {
+  /** The kind that this process hosts if it is a member. */
+  readonly hostedKind: string;
+  #usesFallback: boolean;
+
+  /** @param hostTopics see `ClusterOptions.hostTopics` */
+  constructor(hostTopics: boolean | undefined) {
+    this.hostedKind = hostTopics === true ? TOPIC_KIND : FALLBACK_TOPIC_KIND;
+    this.#usesFallback = hostTopics === undefined;
+  }
+
+  /** Never becomes true again. While the hosts restart, fallback topics would confirm messages that the stored subscribers do not get. */
+  get usesFallback(): boolean {
+    return this.#usesFallback;
+  }
+
+  /** The kind to call. */
+  get kind(): string {
+    return this.#usesFallback ? FALLBACK_TOPIC_KIND : TOPIC_KIND;
+  }
+
+  update(members: readonly Member[]): void {
+    this.#usesFallback &&= !members.some(({ kinds }) => kinds.includes(TOPIC_KIND));
+  }
+}
