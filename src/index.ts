@@ -261,4 +261,4 @@ export {
 } from './member/state/index.ts';
 export { type Reminder, Reminders, type ReminderTime } from './member/state/reminders.ts';
 export { remindersKind } from './member/state/reminders-kind.ts';
-export type { FrameLimits, WireForm } from './member/wire/index.ts';
+export { decodeMessage, type FrameLimits, type WireForm } from './member/wire/index.ts';

@@ -14,7 +14,7 @@ import {
 } from '@bufbuild/protobuf';
 import { isWrapperDesc } from '@bufbuild/protobuf/wkt';
 import type { ProtobufCodec } from '../../src/generated.ts';
-import { ProtogateError } from '../../src/index.ts';
+import { decodeMessage, ProtogateError } from '../../src/index.ts';
 import { MessageReader, varintSize, Writer } from '../../src/member/wire/index.ts';
 import { ExplicitCodec, ImplicitCodec } from './gen/edition_codec.ts';
 import { ExplicitSchema, ImplicitSchema } from './gen/edition_pb.ts';
@@ -200,7 +200,7 @@ describe('generated codecs', () => {
       }
     });
 
-    it(`decodes malformed data of ${type.typeName} like protobuf-es`, () => {
+    it(`decodes malformed data of ${type.typeName} like protobuf-es after the check`, () => {
       for (let i = 0; i < 500; i++) {
         const data = Buffer.from(toBinary(type, create(type, randomFields(type, 0, 1) as Init)));
         const end = random() < 0.5 ? data.length : Math.floor(random() * data.length);
@@ -209,7 +209,7 @@ describe('generated codecs', () => {
         const decoded = outcome(() => codec.decode(data.subarray(0, end)));
         assert.deepStrictEqual(
           decoded,
-          outcome(() => fromBinary(type, new Uint8Array(data.subarray(0, end)))),
+          outcome(() => decodeMessage(type, new Uint8Array(data.subarray(0, end)))),
           data.toString('hex', 0, end),
         );
         // A changed tag makes an unknown field, which must be sent again.
@@ -222,7 +222,7 @@ describe('generated codecs', () => {
     });
   }
 
-  it('decodes varints of any length like protobuf-es', () => {
+  it('decodes varints of any length like protobuf-es after the check', () => {
     const ends = [0x00, 0x01, 0x02, 0x7f, 0x80];
     const varints = Array.from({ length: 11 }, (_, length) => ends.map((end) => Buffer.from([...Array(length).fill(0x80), end]))).flat();
     for (const { number } of EverythingSchema.fields) {
@@ -230,7 +230,7 @@ describe('generated codecs', () => {
         const data = Buffer.concat([varint(number << 3), value]);
         assert.deepStrictEqual(
           outcome(() => EverythingCodec.decode(data)),
-          outcome(() => fromBinary(EverythingSchema, new Uint8Array(data))),
+          outcome(() => decodeMessage(EverythingSchema, new Uint8Array(data))),
           data.toString('hex'),
         );
       }
@@ -267,7 +267,7 @@ describe('generated codecs', () => {
       return data;
     };
     assert.deepStrictEqual(EverythingCodec.decode(nested(100)), fromBinary(EverythingSchema, nested(100)));
-    assert.throws(() => EverythingCodec.decode(nested(101)), /recursion/);
+    assert.throws(() => EverythingCodec.decode(nested(101)), /nested deeper than 100/);
     const object = (depth: number): Init => (depth === 1 ? { bool: true } : { everything: object(depth - 1) });
     assert.deepStrictEqual(EverythingCodec.copy(object(100)), create(EverythingSchema, object(100)));
     assert.throws(() => EverythingCodec.copy(object(101)), { code: 'BAD_REQUEST', message: /recursion/ });

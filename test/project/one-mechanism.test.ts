@@ -23,6 +23,14 @@ const MECHANISMS: readonly (readonly [use: string, copy: RegExp, ...owners: stri
     'gateway/nats/client/outgoing-check.ts',
   ],
   ['createHeaders', /new MsgHdrsImpl\(|[^.\w]headers\(\)[;,)]/, 'gateway/nats/client/header-decoder.ts'],
+  // These decoders do not compare wire types. The last two files check the bytes first, or have written them themselves.
+  [
+    'decodeMessage',
+    /\b(fromBinary|mergeFromBinary|BinaryReader|MessageReader|anyUnpack|anyUnpackTo|getExtension|sizeDelimitedDecodeStream)\b(?<!\.getExtension)(\(| as )/,
+    'member/wire/decode-message.ts',
+    'member/cluster/calls/protobuf-codec.ts',
+    'gateway/transcode/json-decoder.ts',
+  ],
   ['the Writer of member/wire', /protobuf\.Writer/],
 ];
 

@@ -1,7 +1,7 @@
 import { entriesOf } from '../../common/entries-of.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { explainUnreadable } from '../api/unreadable-body.ts';
-import { NumberText, readExactJson } from '../transcode/exact-json.ts';
+import { numberTextOf } from '../transcode/exact-json.ts';
 import { parsePayload } from '../transcode/json-text.ts';
 import { decodeMsgpack, type MsgpackValue } from '../transcode/msgpack.ts';
 import { PlainObject } from '../transcode/plain-object.ts';
@@ -16,16 +16,15 @@ import { PlainObject } from '../transcode/plain-object.ts';
 export function readPayload(body: Uint8Array, contentType: ContentType): unknown {
   if (body.length === 0) return undefined;
   try {
-    return contentType === 'application/msgpack' ? treeOf(decodeMsgpack(body)) : readExactJson(parsePayload(body).text);
+    return contentType === 'application/msgpack' ? treeOf(decodeMsgpack(body)) : parsePayload(body, true);
   } catch (thrown) {
     throw explainUnreadable(thrown, body);
   }
 }
 
 function treeOf(value: MsgpackValue): unknown {
-  // BigInt writes all digits of a number above 2^53.
-  if (typeof value === 'bigint' || Number.isInteger(value)) return new NumberText(String(BigInt(value as bigint | number)));
-  if (typeof value === 'number') return Number.isFinite(value) ? new NumberText(String(value)) : String(value);
+  if (typeof value === 'bigint') return numberTextOf(value);
+  if (typeof value === 'number') return Number.isFinite(value) ? numberTextOf(value) : String(value);
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Date) return value.toISOString();
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64');

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { OWN_COPY } from '../../common/copies.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { PACKAGE_FOLDER } from '../../common/package.ts';
 import { withTimeLimit } from '../../common/waiting.ts';
+import { decodeMessage } from '../../member/wire/index.ts';
 import type { Definitions } from './definitions.ts';
 import type { SchemaBucket } from './schema-files.ts';
 
@@ -51,7 +51,7 @@ export async function compileBucket(job: CompileJob, signal: AbortSignal): Promi
     });
   });
   if ('problem' in result) throw new ProtogateError('CONFIG_INVALID', result.problem);
-  return { files: fromBinary(FileDescriptorSetSchema, result.set).file, linked: result.linked };
+  return { files: decodeMessage(FileDescriptorSetSchema, result.set).file, linked: result.linked };
 }
 
 /** In a checkout, tsx loads the TypeScript file. Node.js 20 does not support `--import tsx` in workers. */

@@ -1,8 +1,8 @@
 import { entriesOf } from '../../common/entries-of.ts';
+import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
 import { endOfString } from './json-keys.ts';
 import type { MsgpackValue } from './msgpack.ts';
 import { PlainObject } from './plain-object.ts';
-import { MAX_DEPTH } from './protobuf-check.ts';
 
 const SPACE = 0x20;
 const QUOTE = 0x22;
@@ -14,6 +14,9 @@ const LITERALS: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ['false', false],
   ['null', null],
 ]);
+
+/** Finds a number that a double can change: it has more than 15 digits, or is very small. A match inside a string only costs time. */
+export const LONG_NUMBER = /(?:^|[\s:,[])-?\d(?:[\d.]{15}|[\d.]*[eE]-\d{3})/;
 
 type Container = unknown[] | Record<string, unknown>;
 
@@ -35,8 +38,9 @@ export class NumberText {
  * Converts JSON to a tree in which each number is a `NumberText`. `JSON.parse` would change the digits of 12.50 and of long numbers.
  *
  * @param json valid JSON
+ * @param keepsText if false, short numbers are plain numbers, which is faster
  */
-export function readExactJson(json: string): MsgpackValue {
+export function readExactJson(json: string, keepsText = true): MsgpackValue {
   const root: unknown[] = [];
   const parents: Container[] = [];
   let parent: Container = root;
@@ -49,7 +53,7 @@ export function readExactJson(json: string): MsgpackValue {
       continue;
     }
     const end = endOfToken(json, i);
-    const value = readToken(json.slice(i, end));
+    const value = readToken(json.slice(i, end), keepsText);
     i = end - 1;
     if (Array.isArray(parent)) parent.push(value);
     else if (key === undefined) {
@@ -65,7 +69,7 @@ export function readExactJson(json: string): MsgpackValue {
   return root[0] as MsgpackValue;
 }
 
-function readToken(token: string): unknown {
+function readToken(token: string, keepsText: boolean): unknown {
   switch (token.charCodeAt(0)) {
     case LIST:
       return [];
@@ -75,7 +79,8 @@ function readToken(token: string): unknown {
       return token.includes('\\') ? JSON.parse(token) : token.slice(1, -1);
     default: {
       const literal = LITERALS.get(token);
-      return literal === undefined ? new NumberText(token) : literal;
+      if (literal !== undefined) return literal;
+      return keepsText || LONG_NUMBER.test(token) ? new NumberText(token) : Number(token);
     }
   }
 }
@@ -92,11 +97,18 @@ function endOfToken(json: string, start: number): number {
   return end;
 }
 
-/** Writes a tree as JSON, with the digits of each `NumberText`. @throws Error if the tree is deeper than any message */
+/** Converts a number of MessagePack. `String` alone would round the digits of 2^60, and drop the sign of -0. */
+export function numberTextOf(number: number | bigint): NumberText {
+  if (Object.is(number, -0)) return new NumberText('-0');
+  return new NumberText(String(Number.isInteger(number) && Math.abs(number as number) < 1e21 ? BigInt(number) : number));
+}
+
+/** Writes a tree as JSON, with the digits of each `NumberText` and the sign of -0. @throws Error if the tree is deeper than any message */
 export function writeExactJson(value: unknown, depth = 0): string {
   if (value instanceof NumberText) return value.toString();
+  if (Object.is(value, -0)) return '-0';
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  if (depth >= 2 * MAX_DEPTH) throw new Error(`nested deeper than ${2 * MAX_DEPTH} levels`);
+  if (depth >= 2 * MAX_MESSAGE_DEPTH) throw new Error(`nested deeper than ${2 * MAX_MESSAGE_DEPTH} levels`);
   if (Array.isArray(value)) return `[${value.map((item) => writeExactJson(item, depth + 1)).join()}]`;
   const fields = entriesOf(value).map(([key, item]) => `${JSON.stringify(key)}:${writeExactJson(item, depth + 1)}`);
   return `{${fields.join()}}`;

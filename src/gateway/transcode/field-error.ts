@@ -1,4 +1,5 @@
 import { type DescExtension, type DescField, ScalarType } from '@bufbuild/protobuf';
+import { NumberText } from './exact-json.ts';
 
 /** Maximum length of a value or key in an error, in characters. */
 const MAX_SHOWN_LENGTH = 40;
@@ -34,10 +35,8 @@ export function withPath(thrown: unknown, step: string, stepForCaller = step): u
 export const unsupported = (description: string): symbol => Symbol(description);
 
 export function expected(form: string, value: unknown): FieldError {
-  // JSON.parse has already rounded the number.
-  const isLong = typeof value === 'number' && Math.abs(value) >= 2 ** 63 && /64$/.test(form);
   const problem = `expected ${form}`;
-  return new FieldError(problem, `${problem}, got ${formatValue(value)}${isLong ? '; write 64-bit integers as strings' : ''}`);
+  return new FieldError(problem, `${problem}, got ${formatValue(value)}`);
 }
 
 export function describe(field: DescField | DescExtension): string {
@@ -60,7 +59,7 @@ export function describeScalar(scalar: ScalarType): string {
 export function formatValue(value: unknown): string {
   if (typeof value === 'symbol') return value.description ?? '';
   if (Array.isArray(value)) return 'an array';
-  if (typeof value === 'object' && value !== null) return 'an object';
+  if (typeof value === 'object' && value !== null && !(value instanceof NumberText)) return 'an object';
   return truncate(typeof value === 'string' ? JSON.stringify(value.slice(0, MAX_SHOWN_LENGTH)) : String(value));
 }
 

@@ -12,8 +12,11 @@ import {
 } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence, hasCustomJsonRepresentation, isWrapperDesc } from '@bufbuild/protobuf/wkt';
+import { MAX_MESSAGE_DEPTH, ProtobufChecker, wireTypeOf } from '../../member/wire/index.ts';
+import { writeExactJson } from './exact-json.ts';
+import { readFloat } from './json-numbers.ts';
+import { isJsonPath, isTimestampInRange, MAX_DURATION_SECONDS } from './json-well-known.ts';
 import { PlainObject } from './plain-object.ts';
-import { MAX_DEPTH, wireTypeOf } from './protobuf-check.ts';
 
 export interface JsonDecoderOptions {
   /** Whether replies contain default values of fields without presence. @default 'omit' */
@@ -50,22 +53,25 @@ const EMPTY_BYTES = new Uint8Array(0);
 const ANY = 'google.protobuf.Any';
 
 /**
- * Converts protobuf to JSON in one pass.
+ * Converts protobuf to JSON in one pass, after the check of the bytes.
  *
  * The library's `fromBinary` is not used, because for each message it creates an object with all fields of the type, even if the message
  * has only two bytes. The library also writes the `float` 19.99 as 19.989999771118164.
  */
 export class JsonDecoder {
   readonly #registry: Registry;
+  readonly #checker: ProtobufChecker;
   readonly #keepDefaults: boolean;
   readonly #key: 'name' | 'jsonName';
   readonly #enumNumbers: boolean;
   readonly #types = new Map<DescMessage, TypeEntry>();
   #defaultCount = 0;
+  #hasNegativeZero = false;
 
   /** @param registry extensions, and the types that an `Any` can contain */
   constructor(registry: Registry, { defaultValues, fieldNames, enums }: JsonDecoderOptions = {}) {
     this.#registry = registry;
+    this.#checker = new ProtobufChecker('self', registry);
     this.#keepDefaults = defaultValues === 'keep';
     this.#key = fieldNames === 'proto' ? 'name' : 'jsonName';
     this.#enumNumbers = enums === 'numbers';
@@ -73,8 +79,17 @@ export class JsonDecoder {
 
   /** @throws Error if the bytes do not match the type or cannot be written as JSON */
   decode(type: DescMessage, bytes: Uint8Array): JsonValue {
+    this.#checker.check(type, bytes);
     this.#defaultCount = 0;
     return this.#decodeMessage(this.#typeEntry(type), bytes, 1);
+  }
+
+  /** @throws the errors of `decode` */
+  decodeToText(type: DescMessage, bytes: Uint8Array): string {
+    this.#hasNegativeZero = false;
+    const json = this.decode(type, bytes);
+    // `JSON.stringify` is faster, but writes -0 as 0.
+    return this.#hasNegativeZero ? writeExactJson(json) : JSON.stringify(json);
   }
 
   #decodeMessage(type: TypeEntry, bytes: Uint8Array, depth: number): JsonValue {
@@ -83,24 +98,17 @@ export class JsonDecoder {
     return type.customJson ? type.customJson(json) : json;
   }
 
-  /**
-   * @param json receives the fields, and contains those of earlier parts of the message
-   * @param group field number, if the message is a group and ends with a tag
-   */
-  #readFields(type: TypeEntry, reader: BinaryReader, end: number, depth: number, json: JsonObject, group?: number): JsonObject {
-    if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
+  /** @param json receives the fields, and contains those of earlier parts of the message */
+  #readFields(type: TypeEntry, reader: BinaryReader, end: number, depth: number, json: JsonObject, isLaterPart = false): JsonObject {
+    if (depth > MAX_MESSAGE_DEPTH) throw new Error(`nested deeper than ${MAX_MESSAGE_DEPTH} levels`);
     if (this.#keepDefaults) this.#addDefaults(type, json);
     let oneofs: Map<DescOneof, string> | undefined;
-    let isGroupOpen = group !== undefined;
     while (reader.pos < end) {
       const [number, wireType] = reader.tag();
-      if (wireType === WireType.EndGroup && number === group) {
-        isGroupOpen = false;
-        break;
-      }
+      if (wireType === WireType.EndGroup) break;
       const field = type.fields.get(number) ?? this.#findExtension(type, number);
       if (field === undefined) {
-        reader.skip(wireType, number, MAX_DEPTH - depth);
+        reader.skip(wireType, number, MAX_MESSAGE_DEPTH - depth);
         continue;
       }
       const { oneof } = field.desc;
@@ -108,12 +116,13 @@ export class JsonDecoder {
         // The last field wins.
         const other = oneofs?.get(oneof);
         if (other !== undefined && other !== field.name) delete json[other];
+        else if (other === undefined && isLaterPart)
+          for (const sibling of oneof.fields) if (sibling !== field.desc) delete json[sibling[this.#key]];
         oneofs ??= new Map();
         oneofs.set(oneof, field.name);
       }
       this.#readField(json, field, reader, wireType, depth);
     }
-    if (isGroupOpen || reader.pos > end) throw new Error(`${type.desc.typeName} is truncated`);
     const missing = type.required.find((name) => json[name] === undefined);
     if (missing !== undefined) throw new Error(`${type.desc.typeName}: required field ${missing} is missing`);
     return json;
@@ -130,28 +139,36 @@ export class JsonDecoder {
       if (message) items.push(this.#readChild(field, message, reader, depth));
       else if (wireType === WireType.LengthDelimited && wireTypeOf(scalar) !== WireType.LengthDelimited) {
         const end = reader.uint32() + reader.pos;
-        while (reader.pos < end) items.push(readFieldValue(field, reader));
-      } else items.push(readFieldValue(field, reader));
+        while (reader.pos < end) items.push(this.#readValue(field, reader));
+      } else items.push(this.#readValue(field, reader));
     } else if (desc.fieldKind === 'map') {
       this.#readMapEntry(json, field, reader, depth);
     } else if (message) {
       json[name] = this.#readChild(field, message, reader, depth, json[name]);
     } else {
-      const value = readFieldValue(field, reader);
+      const value = this.#readValue(field, reader);
       const isDefault = desc.presence === FeatureSet_FieldPresence.IMPLICIT && !this.#keepDefaults && Object.is(value, zeroOf(field));
       if (!isDefault) json[name] = value;
       else if (json[name] !== undefined) delete json[name];
     }
   }
 
-  /** @param known earlier part of the same message. The parts are merged, except for types with a special JSON form. */
+  #readValue({ scalar, enumJson }: FieldEntry, reader: BinaryReader): JsonValue {
+    const value = readScalar(scalar, reader);
+    if (Object.is(value, -0)) this.#hasNegativeZero = true;
+    return enumJson ? enumJson(value as number) : value;
+  }
+
+  /** @param known earlier part of the same message. The parts are merged, which is not possible in a special JSON form. */
   #readChild({ desc }: FieldEntry, type: TypeEntry, reader: BinaryReader, depth: number, known?: JsonValue): JsonValue {
-    if (type.desc.typeName === ANY) return this.#readAny(reader.bytes(), depth + 1);
-    const json = type.customJson || known === undefined ? new PlainObject<JsonValue>() : (known as JsonObject);
-    if ('delimitedEncoding' in desc && desc.delimitedEncoding) this.#readFields(type, reader, reader.len, depth + 1, json, desc.number);
+    const isAny = type.desc.typeName === ANY;
+    if (known !== undefined && (isAny || type.customJson)) throw new Error(`${desc.name} has several parts of a ${type.desc.typeName}`);
+    if (isAny) return this.#readAny(reader.bytes(), depth + 1);
+    const json = (known as JsonObject | undefined) ?? new PlainObject<JsonValue>();
+    if ('delimitedEncoding' in desc && desc.delimitedEncoding) this.#readFields(type, reader, reader.len, depth + 1, json, json === known);
     else {
       const length = reader.uint32();
-      this.#readFields(type, reader, reader.pos + length, depth + 1, json);
+      this.#readFields(type, reader, reader.pos + length, depth + 1, json, json === known);
     }
     return type.customJson ? type.customJson(json) : json;
   }
@@ -165,9 +182,9 @@ export class JsonDecoder {
     let value: JsonValue | undefined;
     while (reader.pos < end) {
       const [number, wireType] = reader.tag();
-      if (number === 1) key = readScalar(desc.mapKey, reader, desc.utf8Validation);
-      else if (number === 2) value = message ? this.#readChild(field, message, reader, depth, value) : readFieldValue(field, reader);
-      else reader.skip(wireType, number, MAX_DEPTH - depth);
+      if (number === 1) key = readScalar(desc.mapKey, reader);
+      else if (number === 2) value = message ? this.#readChild(field, message, reader, depth, value) : this.#readValue(field, reader);
+      else reader.skip(wireType, number, MAX_MESSAGE_DEPTH - depth);
     }
     let entries = json[name] as JsonObject | undefined;
     if (entries === undefined || entries === EMPTY_MAP) {
@@ -184,12 +201,13 @@ export class JsonDecoder {
     let content: Uint8Array = EMPTY_BYTES;
     while (reader.pos < reader.len) {
       const [number, wireType] = reader.tag();
-      if (number === 1) url = reader.string(true);
+      if (number === 1) url = reader.string();
       else if (number === 2) content = reader.bytes();
-      else reader.skip(wireType, number, MAX_DEPTH - depth);
+      else reader.skip(wireType, number, MAX_MESSAGE_DEPTH - depth);
     }
     const json = new PlainObject<JsonValue>();
-    if (url === '') return json;
+    if (url === '' && content.length === 0) return json;
+    if (url === '') throw new Error('a google.protobuf.Any has content, but no type');
     const desc = this.#registry.getMessage(url.slice(url.lastIndexOf('/') + 1));
     if (desc === undefined) throw new Error(`no schema defines the type ${url.slice(0, 200)}`);
     const type = this.#typeEntry(desc);
@@ -248,9 +266,11 @@ export class JsonDecoder {
     };
   }
 
-  #enumJson({ typeName, value }: DescEnum): (number: number) => JsonValue {
+  #enumJson({ typeName, values }: DescEnum): (number: number) => JsonValue {
     if (typeName === 'google.protobuf.NullValue') return () => null;
-    return this.#enumNumbers ? (number) => number : (number) => value[number]?.jsonName ?? number;
+    // The first of several names of a number is used.
+    const names = new Map(values.toReversed().map(({ number, jsonName }) => [number, jsonName]));
+    return this.#enumNumbers ? (number) => number : (number) => names.get(number) ?? number;
   }
 }
 
@@ -278,13 +298,13 @@ function wrapperJson({ fields }: DescMessage): (fields: JsonObject) => JsonValue
 function timestampJson(seconds: number, nanos: number): string {
   // A reply can contain many empty timestamps of two bytes each, and `toISOString` is slow.
   if (seconds === 0 && nanos === 0) return '1970-01-01T00:00:00Z';
-  if (seconds < -62_135_596_800 || seconds > 253_402_300_799) throw new Error('a timestamp is outside the years 1 to 9999');
+  if (!isTimestampInRange(seconds)) throw new Error('a timestamp is outside the years 1 to 9999');
   if (nanos < 0) throw new Error('a timestamp has negative nanoseconds');
   return `${new Date(seconds * 1000).toISOString().slice(0, 19)}${fraction(nanos)}Z`;
 }
 
 function durationJson(seconds: number, nanos: number): string {
-  if (Math.abs(seconds) > 315_576_000_000) throw new Error('a duration is longer than 10,000 years');
+  if (Math.abs(seconds) > MAX_DURATION_SECONDS) throw new Error('a duration is longer than 10,000 years');
   if (seconds * nanos < 0) throw new Error('the seconds and nanoseconds of a duration have different signs');
   return `${seconds === 0 && nanos < 0 ? '-' : ''}${seconds}${fraction(Math.abs(nanos))}s`;
 }
@@ -297,8 +317,9 @@ function fraction(nanos: number): string {
 }
 
 function fieldPathJson(path: string): string {
-  if (/[A-Z]|_(?![a-z])/.test(path)) throw new Error(`the path ${path.slice(0, 200)} of a field mask cannot be written as JSON`);
-  return path.replace(/_[a-z]/g, (start) => start.charAt(1).toUpperCase());
+  const json = path.replace(/_[a-z]/g, (start) => start.charAt(1).toUpperCase());
+  if (!/[A-Z]/.test(path) && isJsonPath(json)) return json;
+  throw new Error(`the path ${path.slice(0, 200)} of a field mask cannot be written as JSON`);
 }
 
 function valueJson(fields: JsonObject): JsonValue {
@@ -311,15 +332,10 @@ function valueJson(fields: JsonObject): JsonValue {
   throw new Error('a google.protobuf.Value must have a value');
 }
 
-function readFieldValue({ desc, scalar, enumJson }: FieldEntry, reader: BinaryReader): JsonValue {
-  const value = readScalar(scalar, reader, 'utf8Validation' in desc && desc.utf8Validation);
-  return enumJson ? enumJson(value as number) : value;
-}
-
-function readScalar(scalar: ScalarType, reader: BinaryReader, utf8: boolean): JsonValue {
+function readScalar(scalar: ScalarType, reader: BinaryReader): JsonValue {
   switch (scalar) {
     case ScalarType.STRING:
-      return reader.string(utf8);
+      return reader.string();
     case ScalarType.BOOL:
       return reader.bool();
     case ScalarType.BYTES: {
@@ -382,6 +398,6 @@ function shortestFloat(float: number): number {
   if (!Number.isFinite(float) || float === 0) return float;
   // Floats keep at least six digits, except the smallest ones, which have fewer bits.
   let digits = Math.abs(float) < 2 ** -126 ? 1 : 6;
-  while (Math.fround(Number(float.toPrecision(digits))) !== float) digits++;
+  while (readFloat(Number(float.toPrecision(digits))) !== float) digits++;
   return Number(float.toPrecision(digits));
 }

@@ -10,6 +10,7 @@ import {
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence, hasCustomJsonRepresentation } from '@bufbuild/protobuf/wkt';
 import { ProtogateError } from '../../common/errors.ts';
+import { MAX_MESSAGE_DEPTH, wireTypeOf } from '../../member/wire/index.ts';
 import { ByName } from './by-name.ts';
 import {
   describe,
@@ -23,9 +24,17 @@ import {
   truncate,
   withPath,
 } from './field-error.ts';
-import { isZero, readScalar, type Scalar, writeScalar } from './json-scalars.ts';
-import { encodeStringType, isObject, type JsonObject, writeListValue, writeStruct, writeValue } from './json-well-known.ts';
-import { MAX_DEPTH, wireTypeOf } from './protobuf-check.ts';
+import { isZero, readMapKey, readScalar, type Scalar, writeScalar } from './json-scalars.ts';
+import {
+  isObject,
+  type JsonObject,
+  writeDuration,
+  writeFieldMask,
+  writeListValue,
+  writeStruct,
+  writeTimestamp,
+  writeValue,
+} from './json-well-known.ts';
 
 export interface JsonEncoderOptions {
   /** Skip unknown fields instead of rejecting them. @default false */
@@ -53,8 +62,6 @@ interface FieldEntry {
   /** Enum numbers by name. */
   readonly numbers: ByName<number> | undefined;
 }
-
-const BOOLEANS: ReadonlySet<string> = new Set(['true', 'false']);
 
 /**
  * Converts JSON to protobuf in one pass. Errors contain the path to the invalid field.
@@ -93,7 +100,7 @@ export class JsonEncoder {
   }
 
   #writeMessage(writer: BinaryWriter, type: TypeEntry, json: unknown, depth: number): void {
-    if (depth > MAX_DEPTH) throw new FieldError(`nested deeper than ${MAX_DEPTH} levels`);
+    if (depth > MAX_MESSAGE_DEPTH) throw new FieldError(`nested deeper than ${MAX_MESSAGE_DEPTH} levels`);
     const { desc } = type;
     if (type.hasCustomJson) this.#writeWellKnown(writer, desc, json, depth);
     else if (isObject(json)) this.#writeFields(writer, type, json, depth);
@@ -206,7 +213,7 @@ export class JsonEncoder {
     try {
       for (name of Object.keys(entries)) {
         const item = entries[name];
-        const key = readScalar(mapKey, mapKey === ScalarType.BOOL && BOOLEANS.has(name) ? name === 'true' : name);
+        const key = readMapKey(mapKey, name);
         if (key === undefined || (item === null && !acceptsNull(desc))) throw expected(describeEntry(desc), item);
         if (seen?.has(`key ${key}`)) throw new FieldError('duplicate key');
         seen?.add(`key ${key}`);
@@ -233,7 +240,10 @@ export class JsonEncoder {
     // Protobuf's JSON mapping can drop unknown enum names. This is not done, because a message without the value means something else.
     else if (typeof json === 'string') value = numbers.get(json);
     else if (json === null) value = 0;
-    else if (typeof json === 'number' && (desc.enum?.open || desc.enum?.value[json])) value = readScalar(scalar, json);
+    else {
+      const number = readScalar(scalar, json) as number | undefined;
+      if (number !== undefined && (desc.enum?.open || desc.enum?.value[number])) value = number;
+    }
     if (value !== undefined) return value;
     throw expected(desc.fieldKind === 'map' ? describeEntry(desc) : describe(desc), json);
   }
@@ -256,14 +266,17 @@ export class JsonEncoder {
         writeValue(writer, json, depth);
         break;
       case 'google.protobuf.Timestamp':
+        writeTimestamp(writer, json);
+        break;
       case 'google.protobuf.Duration':
+        writeDuration(writer, json);
+        break;
       case 'google.protobuf.FieldMask':
-        writer.raw(encodeStringType(desc, json));
+        writeFieldMask(writer, json);
         break;
       default: {
         // A wrapper such as Int64Value.
         const scalar = (desc.fields[0] as DescField).scalar as ScalarType;
-        if (json === null) return;
         const value = readScalar(scalar, json);
         if (value === undefined) throw expected(describeScalar(scalar), json);
         if (isZero(value)) return;
@@ -283,12 +296,18 @@ export class JsonEncoder {
     }
     const desc = this.#registry.getMessage(url.slice(url.lastIndexOf('/') + 1));
     if (desc === undefined) throw new FieldError('no schema defines its type', `no schema defines the type ${formatValue(url)}`);
-    // The type must precede the content: ProtobufChecker.checkDepth relies on it.
-    writer.tag(1, WireType.LengthDelimited).string(`type.googleapis.com/${desc.typeName}`);
+    // C# and Java do not recognize the type without it.
+    if (!url.includes('/') || !url.isWellFormed()) throw expected(`"@type" such as "type.googleapis.com/${desc.typeName}"`, url);
+    writer.tag(1, WireType.LengthDelimited).string(url);
     writer.tag(2, WireType.LengthDelimited).fork();
     const type = this.#typeEntry(desc);
-    if (!type.hasCustomJson) this.#writeFields(writer, type, json, depth + 1, true);
-    else if (!Object.hasOwn(json, 'value')) throw new FieldError(`an Any with a ${desc.typeName} requires the field "value"`);
+    const hasValue = Object.hasOwn(json, 'value');
+    // Go writes an Empty with the field "value", and other libraries without it.
+    if (!type.hasCustomJson && !(hasValue && desc.typeName === 'google.protobuf.Empty'))
+      this.#writeFields(writer, type, json, depth + 1, true);
+    else if (!hasValue) throw new FieldError(`an Any with a ${desc.typeName} requires the field "value"`);
+    else if (!this.#ignoreUnknown && Object.keys(json).length > 2)
+      throw new FieldError(`an Any with a ${desc.typeName} has only the fields "@type" and "value"`);
     else {
       try {
         this.#writeMessage(writer, type, json['value'], depth + 1);

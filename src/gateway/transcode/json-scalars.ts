@@ -1,15 +1,10 @@
 import { ScalarType } from '@bufbuild/protobuf';
-import { type BinaryWriter, base64Decode } from '@bufbuild/protobuf/wire';
-import { FieldError } from './field-error.ts';
+import type { BinaryWriter } from '@bufbuild/protobuf/wire';
+import { MAX_INTEGER_LENGTH, readDouble, readFloat, readInteger } from './json-numbers.ts';
 
 export type Scalar = number | bigint | string | boolean | Uint8Array;
 
-const NOT_FINITE: ReadonlySet<unknown> = new Set(['NaN', 'Infinity', '-Infinity']);
-
-/** Maximum length of a string with a 64-bit integer: 20 digits and leading zeros. BigInt would take 0.3 s for a million digits. */
-const MAX_INTEGER_LENGTH = 100;
-
-/** Returns undefined if the JSON value does not match the type. */
+/** Reads a value as Go's protojson does. Returns undefined if the JSON value does not match the type. */
 export function readScalar(scalar: ScalarType, json: unknown): Scalar | undefined {
   switch (scalar) {
     case ScalarType.STRING:
@@ -19,57 +14,51 @@ export function readScalar(scalar: ScalarType, json: unknown): Scalar | undefine
     case ScalarType.BYTES:
       return typeof json === 'string' ? readBase64(json) : undefined;
     case ScalarType.DOUBLE:
-    case ScalarType.FLOAT: {
-      if (NOT_FINITE.has(json)) return Number(json);
-      const number = readNumber(json);
-      return number !== undefined && (scalar === ScalarType.DOUBLE || Number.isFinite(Math.fround(number))) ? number : undefined;
-    }
+    case ScalarType.FLOAT:
+      if (json === 'NaN' || json === 'Infinity' || json === '-Infinity') return Number(json);
+      return scalar === ScalarType.DOUBLE ? readDouble(json) : readFloat(json);
     case ScalarType.INT64:
     case ScalarType.SINT64:
     case ScalarType.SFIXED64:
-      return readInteger(json, BigInt.asIntN);
+      return read64Bits(json, BigInt.asIntN);
     case ScalarType.UINT64:
     case ScalarType.FIXED64:
-      return readInteger(json, BigInt.asUintN);
-    case ScalarType.UINT32:
-    case ScalarType.FIXED32: {
-      const number = readNumber(json);
-      return number !== undefined && number >>> 0 === number ? number >>> 0 : undefined;
-    }
+      return read64Bits(json, BigInt.asUintN);
     default: {
-      const number = readNumber(json);
-      return number !== undefined && (number | 0) === number ? number | 0 : undefined;
+      const number = typeof json === 'number' ? json : Number(readInteger(json));
+      const wrapped = isUnsigned(scalar) ? number >>> 0 : number | 0;
+      return wrapped === number ? wrapped : undefined;
     }
   }
 }
 
-/** Accepts numbers and strings with a number, but no surrounding spaces. */
-function readNumber(json: unknown): number | undefined {
-  if (typeof json === 'string' && (json === '' || json.trim().length !== json.length)) return undefined;
-  const number = typeof json === 'string' ? Number(json) : json;
-  return typeof number === 'number' && Number.isFinite(number) ? number : undefined;
+/** Reads the key of a map. Integers can have a sign and leading zeros here, but no fraction and no exponent. */
+export function readMapKey(scalar: ScalarType, key: string): Scalar | undefined {
+  if (scalar === ScalarType.STRING) return readScalar(scalar, key);
+  if (scalar === ScalarType.BOOL) return key === 'true' || key === 'false' ? key === 'true' : undefined;
+  if (key.length > MAX_INTEGER_LENGTH || !(isUnsigned(scalar) ? /^\d+$/ : /^[+-]?\d+$/).test(key)) return undefined;
+  return readScalar(scalar, key.length < 16 ? Number(key) : String(BigInt(key)));
 }
 
-function readInteger(json: unknown, wrap: (bits: 64, value: bigint) => bigint): bigint | undefined {
-  const isText = typeof json === 'string' && json !== '' && json.length <= MAX_INTEGER_LENGTH;
-  if (!isText && !Number.isInteger(json)) return undefined;
-  let value: bigint;
-  try {
-    value = BigInt(json as string | number);
-  } catch {
-    return undefined;
-  }
-  if (wrap(64, value) !== value) return undefined;
-  if (isText || Number.isSafeInteger(json)) return value;
-  throw new FieldError('a number beyond ±2^53 loses digits in JSON; write 64-bit integers as strings');
+function isUnsigned(scalar: ScalarType): boolean {
+  return scalar === ScalarType.UINT32 || scalar === ScalarType.FIXED32 || scalar === ScalarType.UINT64 || scalar === ScalarType.FIXED64;
 }
 
-function readBase64(text: string): Uint8Array | undefined {
-  try {
-    return base64Decode(text);
-  } catch {
-    return undefined;
-  }
+function read64Bits(json: unknown, wrap: (bits: 64, value: bigint) => bigint): bigint | undefined {
+  const value = readInteger(json);
+  return value !== undefined && wrap(64, value) === value ? value : undefined;
+}
+
+/** One of the two alphabets, with complete padding or none. */
+const BASE64 = /^(?:[A-Za-z\d+/]*|[\w-]*)(={0,2})$/;
+
+/** `Buffer.from` alone would skip invalid characters, and stop at the first `=`. */
+function readBase64(written: string): Uint8Array | undefined {
+  // Go skips line breaks, but counts them when it decides whether the text has padding.
+  const text = written.replace(/[\r\n]/g, '');
+  const padding = BASE64.exec(text)?.[1];
+  const isValid = written.length % 4 === 0 ? padding !== undefined && text.length % 4 === 0 : padding === '' && text.length % 4 !== 1;
+  return isValid ? Buffer.from(text, 'base64') : undefined;
 }
 
 export function writeScalar(writer: BinaryWriter, scalar: ScalarType, value: Scalar): void {

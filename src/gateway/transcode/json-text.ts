@@ -1,4 +1,5 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { LONG_NUMBER, readExactJson } from './exact-json.ts';
 import { findRepeatedKey } from './json-keys.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
@@ -13,14 +14,16 @@ export interface ParsedJson {
 
 /**
  * Parses the JSON of a caller. An object with duplicate keys is an error, because programs disagree which of the values counts.
+ * No number loses digits: it is a `NumberText`, or `String` returns the value that was written.
  *
+ * @param keepsText each number is a `NumberText`
  * @throws ProtogateError BAD_REQUEST
  */
-export function parsePayload(body: Uint8Array): ParsedJson {
-  const json = parseJson(body);
-  const repeated = findRepeatedKey(json.text);
-  if (repeated === undefined) return json;
-  throw invalid(`duplicate object key "${repeated.slice(0, MAX_KEY_SHOWN)}"`);
+export function parsePayload(body: Uint8Array, keepsText = false): unknown {
+  const { text, tree } = parseJson(body);
+  const repeated = findRepeatedKey(text);
+  if (repeated !== undefined) throw invalid(`duplicate object key "${repeated.slice(0, MAX_KEY_SHOWN)}"`);
+  return keepsText || LONG_NUMBER.test(text) ? readExactJson(text, keepsText) : tree;
 }
 
 /** Parses JSON that does not come from a caller. @throws ProtogateError BAD_REQUEST */

@@ -1,19 +1,10 @@
-import { type DescMessage, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf';
 import { type BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
+import { NumberText } from './exact-json.ts';
 import { expected, FieldError, formatKey, HIDDEN_KEY, truncate, withPath } from './field-error.ts';
-import { MAX_DEPTH } from './protobuf-check.ts';
+import { readDouble } from './json-numbers.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
-
-/** Matches dates that may not exist, such as February 29, and hour 24. JavaScript silently converts an invalid date to a later date. */
-const MAYBE_INVALID_DATE = /-(?:02-(?:29|3\d)|(?:04|06|09|11)-31)T|T24:/;
-
-/** The types that are strings in JSON, each with an example for errors. */
-const STRING_EXAMPLES: Readonly<Record<string, string>> = {
-  'google.protobuf.Timestamp': 'text such as "2024-01-31T12:00:00Z"',
-  'google.protobuf.Duration': 'text such as "1.5s"',
-  'google.protobuf.FieldMask': 'text such as "name,address.street"',
-};
 
 export function writeStruct(writer: BinaryWriter, json: JsonObject, depth: number): void {
   let key = '';
@@ -44,12 +35,13 @@ export function writeListValue(writer: BinaryWriter, items: readonly unknown[], 
 }
 
 export function writeValue(writer: BinaryWriter, json: unknown, depth: number): void {
-  if (depth > MAX_DEPTH) throw new FieldError(`nested deeper than ${MAX_DEPTH} levels`);
+  if (depth > MAX_MESSAGE_DEPTH) throw new FieldError(`nested deeper than ${MAX_MESSAGE_DEPTH} levels`);
   if (json === null) {
     writer.tag(1, WireType.Varint).int32(0);
-  } else if (typeof json === 'number') {
-    if (!Number.isFinite(json)) throw new FieldError('number is too large for a double');
-    writer.tag(2, WireType.Bit64).double(json);
+  } else if (typeof json === 'number' || json instanceof NumberText) {
+    const number = readDouble(json);
+    if (number === undefined) throw new FieldError('number is too large for a double');
+    writer.tag(2, WireType.Bit64).double(number);
   } else if (typeof json === 'string') {
     writer.tag(3, WireType.LengthDelimited).string(wellFormed(json));
   } else if (typeof json === 'boolean') {
@@ -72,27 +64,64 @@ function wellFormed(text: string): string {
   throw new FieldError('text contains a lone surrogate');
 }
 
-/** Encodes a type that is a string in JSON. These messages are small, so the library can convert them. */
-export function encodeStringType(desc: DescMessage, json: unknown): Uint8Array {
-  const form = STRING_EXAMPLES[desc.typeName] as string;
-  if (typeof json !== 'string' || !json.isWellFormed()) throw expected(form, json);
-  let bytes: Uint8Array;
-  try {
-    bytes = toBinary(desc, fromJson(desc, json as JsonValue));
-  } catch {
-    throw expected(form, json);
-  }
-  if (desc.typeName === 'google.protobuf.Timestamp' && MAYBE_INVALID_DATE.test(json) && !isDate(json)) {
+// The grammars are those of Go's protojson. The parsers of protobuf-es and JavaScript read "1s500ms" as 1 s, and February 30 as March 2.
+
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)T(\d\d?):([0-5]\d):([0-5]\d)(?:[.,](\d{1,9}))?(?:Z|([+-])([01]\d|2[0-3]):([0-5]\d))$/;
+const DURATION = /^([+-]?)(?=\.?\d)(0|[1-9]\d{0,11})?(?:\.(\d{0,9}))?s$/;
+/** The white space of Go. */
+const SPACE = /\p{White_Space}/u;
+
+/** The years 1 to 9999. */
+export const isTimestampInRange = (seconds: number): boolean => seconds >= -62_135_596_800 && seconds <= 253_402_300_799;
+/** 10,000 years. */
+export const MAX_DURATION_SECONDS = 315_576_000_000;
+
+export function writeTimestamp(writer: BinaryWriter, json: unknown): void {
+  const [, day, hour, minute, second, fraction, sign, zoneHour = 0, zoneMinute = 0] = partsOf(TIMESTAMP, json);
+  const form = 'text such as "2024-01-31T12:00:00Z"';
+  if (day === undefined) throw expected(form, json);
+  const midnight = new Date(day);
+  if (midnight.getUTCDate() !== Number(day.slice(-2)) || Number(hour) > 23)
     throw new FieldError('not a valid date', `${json} is not a valid date`);
-  }
-  return bytes;
+  const zone = (sign === '-' ? -1 : 1) * (60 * Number(zoneHour) + Number(zoneMinute));
+  const seconds = midnight.getTime() / 1000 + 3600 * Number(hour) + 60 * (Number(minute) - zone) + Number(second);
+  if (!isTimestampInRange(seconds)) throw expected(`${form}, in the years 1 to 9999`, json);
+  writeTime(writer, seconds, nanosOf(fraction));
 }
 
-function isDate(text: string): boolean {
-  const [, month, , hour] = text.split(/[-T:]/).map(Number) as [number, number, number, number];
-  return hour < 24 && new Date(text.slice(0, 10)).getUTCMonth() + 1 === month;
+export function writeDuration(writer: BinaryWriter, json: unknown): void {
+  const [, sign, seconds = 0, fraction] = partsOf(DURATION, json);
+  if (sign === undefined || Number(seconds) > MAX_DURATION_SECONDS) throw expected('text such as "1.5s"', json);
+  const factor = sign === '-' ? -1 : 1;
+  writeTime(writer, factor * Number(seconds), factor * nanosOf(fraction));
+}
+
+const partsOf = (grammar: RegExp, json: unknown): readonly (string | undefined)[] => (typeof json === 'string' && grammar.exec(json)) || [];
+const nanosOf = (fraction = ''): number => Number(fraction.padEnd(9, '0'));
+
+function writeTime(writer: BinaryWriter, seconds: number, nanos: number): void {
+  if (seconds !== 0) writer.tag(1, WireType.Varint).int64(seconds);
+  if (nanos !== 0) writer.tag(2, WireType.Varint).int32(nanos);
+}
+
+export function writeFieldMask(writer: BinaryWriter, json: unknown): void {
+  const invalid = () => expected('text such as "name,address.street"', json);
+  if (typeof json !== 'string') throw invalid();
+  let [start, end] = [0, json.length];
+  while (start < end && SPACE.test(json.charAt(start))) start++;
+  while (start < end && SPACE.test(json.charAt(end - 1))) end--;
+  if (start === end) return;
+  for (const path of json.slice(start, end).split(',')) {
+    if (!isJsonPath(path)) throw invalid();
+    writer.tag(1, WireType.LengthDelimited).string(path.replace(/[A-Z]/g, '_$&').toLowerCase());
+  }
+}
+
+/** Whether a path of a field mask in JSON consists of names with dots between them. */
+export function isJsonPath(path: string): boolean {
+  return /^[A-Za-z][A-Za-z\d.]*$/.test(path) && !/\.(?![A-Za-z])/.test(path);
 }
 
 export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof NumberText);
 }

@@ -2,9 +2,9 @@ import { type DescField, type DescMessage, type JsonObject, type JsonValue, type
 import { hasCustomJsonRepresentation } from '@bufbuild/protobuf/wkt';
 import { entriesOf } from '../../common/entries-of.ts';
 import { ByName } from './by-name.ts';
-import { NumberText } from './exact-json.ts';
+import { NumberText, numberTextOf } from './exact-json.ts';
 import { unsupported } from './field-error.ts';
-import { isMap, type MsgpackObject, type MsgpackValue, timestampOf } from './msgpack.ts';
+import { isMap, type MsgpackObject, type MsgpackValue, numberOf, timestampOf } from './msgpack.ts';
 import { PlainObject } from './plain-object.ts';
 
 /** A parsed JSON value, or `unsupported`. */
@@ -92,7 +92,7 @@ export class MsgpackModel {
     const inner = content['value'];
     const json =
       type.typeName.startsWith('google.protobuf.') && inner !== undefined
-        ? { value: this.toJson(type, inner) }
+        ? mapValues(content, (item, key) => (key === 'value' ? this.toJson(type, item) : untypedToJson(item)))
         : (this.toJson(type, content) as object);
     return Object.assign(json, { '@type': url });
   }
@@ -144,16 +144,9 @@ function mapValues<Value>(map: MsgpackObject, convert: (item: MsgpackValue, key:
 }
 
 function scalarToJson(scalar: ScalarType | undefined, value: MsgpackValue): JsonTree {
-  if (value instanceof NumberText) {
-    const needsText = scalar === ScalarType.STRING || (is64Bits(scalar) && !Number.isSafeInteger(Number(value)));
-    return needsText ? String(value) : Number(value);
-  }
+  if (value instanceof NumberText && scalar === ScalarType.STRING) return String(value);
   if (value instanceof Uint8Array && scalar === ScalarType.BYTES) {
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64');
-  }
-  // MessagePack numbers are exact. JSON numbers beyond ±2^53 are not, so they are written as strings.
-  if ((typeof value === 'bigint' || (Number.isInteger(value) && !Number.isSafeInteger(value))) && is64Bits(scalar)) {
-    return BigInt(value as bigint | number).toString();
   }
   if (typeof value === 'number' && isFloat(scalar) && !Number.isFinite(value)) return String(value);
   return untypedToJson(value);
@@ -161,9 +154,9 @@ function scalarToJson(scalar: ScalarType | undefined, value: MsgpackValue): Json
 
 /** Converts a value whose type is unknown or not a message. */
 function untypedToJson(value: MsgpackValue): JsonTree {
-  if (typeof value === 'number') return Number.isFinite(value) ? value : unsupported(String(value));
-  if (typeof value === 'bigint' || value instanceof NumberText) return Number(value);
-  if (typeof value !== 'object' || value === null) return value;
+  if (typeof value === 'number' && !Number.isFinite(value)) return unsupported(String(value));
+  if (typeof value === 'bigint' || (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER)) return numberTextOf(value);
+  if (typeof value !== 'object' || value === null || value instanceof NumberText) return value;
   if (value instanceof Uint8Array) return unsupported(`binary data (${value.length} bytes)`);
   if (value instanceof Date) return unsupported('a timestamp');
   if (Array.isArray(value)) return value.map(untypedToJson);
@@ -180,7 +173,7 @@ function scalarFromJson(scalar: ScalarType, value: JsonValue): MsgpackValue {
     default: {
       const number = Number(value);
       // msgpackr writes a number of more than 32 bits as a float, and every bigint in 64 bits.
-      return is64Bits(scalar) && (number > 0xffffffff || number < -0x80000000) ? BigInt(value as string) : number;
+      return is64Bits(scalar) && (number > 0xffffffff || number < -0x80000000) ? BigInt(value as string) : numberOf(number);
     }
   }
 }
@@ -217,6 +210,7 @@ function isFloat(scalar: ScalarType | undefined): boolean {
 
 /** Converts enum names and special JSON forms, such as those of Struct and Duration. */
 function untypedFromJson(value: JsonValue): MsgpackValue {
+  if (typeof value === 'number') return numberOf(value);
   if (Array.isArray(value)) return value.map(untypedFromJson);
   return typeof value === 'object' && value !== null ? mapFromObject(value, (_, item) => untypedFromJson(item)) : value;
 }

@@ -1,10 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { addExtension, Packr } from 'msgpackr';
 import { ProtogateError } from '../../common/errors.ts';
+import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
 import { NO_COMPRESSION } from '../api/unreadable-body.ts';
-import type { NumberText } from './exact-json.ts';
+import { type NumberText, numberTextOf } from './exact-json.ts';
+import { isTimestampInRange } from './json-well-known.ts';
 import { PlainObject } from './plain-object.ts';
-import { MAX_DEPTH } from './protobuf-check.ts';
 
 /** Maximum number of maps and lists in a body. One byte of the body can create an object of several hundred bytes. */
 const MAX_CONTAINERS = 100_000;
@@ -25,6 +26,7 @@ export type MsgpackValue =
   | string
   | Uint8Array
   | Date
+  | NegativeZero
   | readonly MsgpackValue[]
   | MsgpackObject
   | ReadonlyMap<MsgpackValue, MsgpackValue>;
@@ -35,6 +37,11 @@ const packr = new Packr({ useRecords: false });
 export function timestampOf(text: string): Date {
   const fraction = /\.(\d{4,})Z$/.exec(text)?.[1];
   return fraction === undefined ? new Date(text) : new PreciseDate(Math.floor(Date.parse(text) / 1000), Number(fraction.padEnd(9, '0')));
+}
+
+/** @param number of a reply */
+export function numberOf(number: number): MsgpackValue {
+  return Object.is(number, -0) ? new NegativeZero() : number;
 }
 
 export function encodeMsgpack(value: MsgpackValue): Uint8Array {
@@ -171,7 +178,7 @@ class Reader {
     for (let i = 0; i < length; i++) {
       const value = this.#readValue(depth + 1);
       if (typeof value === 'object') throw invalid('a map key is not a string, number or boolean');
-      const key = String(value);
+      const key = String(typeof value === 'number' && !Number.isSafeInteger(value) ? numberTextOf(value) : value);
       if (key in map) throw invalid('duplicate key', `duplicate key "${key}"`);
       map[key] = this.#readValue(depth + 1);
     }
@@ -190,14 +197,29 @@ class Reader {
     if (nanos > 999_999_999) throw invalid('the timestamp has more than 999999999 nanoseconds');
     const seconds =
       length === 8 ? (bytes.readUInt32BE(start) & 3) * 2 ** 32 + bytes.readUInt32BE(start + 4) : Number(bytes.readBigInt64BE(start + 4));
-    if (seconds < -62_135_596_800 || seconds > 253_402_300_799) throw invalid('the timestamp is outside the years 1 to 9999');
+    if (!isTimestampInRange(seconds)) throw invalid('the timestamp is outside the years 1 to 9999');
     return nanos % 1_000_000 === 0 ? new Date(seconds * 1000 + nanos / 1_000_000) : new PreciseDate(seconds, nanos);
   }
 
   /** Allows twice the depth of protobuf, because lists are levels in MessagePack but not in protobuf. */
   #checkLimits(depth: number): void {
-    if (depth >= 2 * MAX_DEPTH) throw invalid(`nested deeper than ${2 * MAX_DEPTH} levels`);
+    if (depth >= 2 * MAX_MESSAGE_DEPTH) throw invalid(`nested deeper than ${2 * MAX_MESSAGE_DEPTH} levels`);
     if (++this.#containerCount > MAX_CONTAINERS) throw invalid(`more than ${MAX_CONTAINERS} maps and lists`);
+  }
+}
+
+/** The float -0, which msgpackr would write as the integer 0. */
+class NegativeZero {
+  readonly bytes = [0xcb, 0x80, 0, 0, 0, 0, 0, 0, 0];
+
+  static {
+    type Allocate = (size: number) => { readonly target: Uint8Array; readonly position: number };
+    // If this function returns nothing, msgpackr does not write the header of an extension.
+    const pack = ({ bytes }: NegativeZero, allocate: Allocate) => {
+      const { target, position } = allocate(bytes.length);
+      target.set(bytes, position);
+    };
+    addExtension({ Class: NegativeZero, type: -1, pack: pack as unknown as () => Uint8Array });
   }
 }
 

@@ -1,5 +1,6 @@
 import { apiErrorOf, ProtogateError, toError } from '../../common/errors.ts';
 import type { EncodedMessage } from '../../member/actor/index.ts';
+import { ProtobufChecker } from '../../member/wire/index.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { explainUnreadable } from '../api/unreadable-body.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
@@ -11,7 +12,6 @@ import { JsonEncoder } from './json-encoder.ts';
 import { parseJson, parsePayload } from './json-text.ts';
 import { decodeMsgpack, encodeMsgpack } from './msgpack.ts';
 import { MsgpackModel } from './msgpack-model.ts';
-import { ProtobufChecker } from './protobuf-check.ts';
 
 /** Everything derived from one version of the schemas. Recreated when they change. */
 interface Codecs {
@@ -29,6 +29,17 @@ export interface TranscoderOptions {
   readonly fieldNames?: 'exact' | 'ignoreCase';
   /** Format of JSON and MessagePack replies. */
   readonly answers?: JsonDecoderOptions;
+}
+
+const INVALID_BODY = 'the body is not valid protobuf';
+
+/** @throws ProtogateError BAD_REQUEST with the problem that the check has found */
+function checkBody(what: string, check: () => void): void {
+  try {
+    check();
+  } catch (thrown) {
+    throw new ProtogateError('BAD_REQUEST', `${what}: ${toError(thrown).message}`);
+  }
 }
 
 /** Converts the bodies of NATS and HTTP calls to protobuf, and replies of actors back. */
@@ -69,14 +80,14 @@ export class Transcoder {
     const type = schemas.message(typeName);
     if (!type) throw new ProtogateError('BAD_REQUEST', `no schema defines the message type ${typeName}`);
     if (contentType === 'application/protobuf' || body.length === 0) {
-      checker.check(type, body);
+      checkBody(INVALID_BODY, () => checker.check(type, body));
       return body;
     }
     let tree: unknown;
     if (contentType === 'application/msgpack') tree = msgpackModel.toJson(type, decodeMsgpack(body));
-    else tree = isFromTemplate ? msgpackModel.toJson(type, readExactJson(parseJson(body).text)) : parsePayload(body).tree;
+    else tree = isFromTemplate ? msgpackModel.toJson(type, readExactJson(parseJson(body).text)) : parsePayload(body);
     const bytes = encoder.encode(type, tree);
-    checker.checkDepth(type, bytes);
+    checkBody('peers would reject the body', () => checker.checkDepth(type, bytes));
     return bytes;
   }
 
@@ -84,12 +95,12 @@ export class Transcoder {
   check({ typeName, data }: Pick<EncodedMessage, 'typeName' | 'data'>): void {
     const { schemas, checker } = this.#currentCodecs();
     const type = schemas.message(typeName);
-    if (type !== undefined) checker.check(type, data);
+    if (type !== undefined) checkBody(INVALID_BODY, () => checker.check(type, data));
   }
 
   /**
-   * Converts the reply of an actor to the requested content type. Protobuf is returned unchanged. A .NET record without a protobuf schema is
-   * JSON already.
+   * Converts the reply of an actor to the requested content type. Protobuf is returned unchanged and is not checked, because the caller
+   * decodes it with its own schema. A .NET record without a protobuf schema is JSON already.
    *
    * @param typeName message type of the reply
    * @param serializerId of the reply
@@ -107,8 +118,8 @@ export class Transcoder {
       const { schemas, msgpackModel, decoder } = this.#currentCodecs();
       const type = schemas.message(typeName);
       if (!type) throw new Error('no schema defines this type');
-      const json = decoder.decode(type, bytes);
-      return contentType === 'application/json' ? Buffer.from(JSON.stringify(json)) : encodeMsgpack(msgpackModel.fromJson(type, json));
+      if (contentType === 'application/json') return Buffer.from(decoder.decodeToText(type, bytes));
+      return encodeMsgpack(msgpackModel.fromJson(type, decoder.decode(type, bytes)));
     } catch (thrown) {
       const reason = toError(thrown).message;
       throw new ProtogateError(
@@ -138,7 +149,7 @@ export class Transcoder {
     const { registry } = schemas;
     return {
       schemas,
-      checker: new ProtobufChecker(registry),
+      checker: new ProtobufChecker('peer', registry),
       encoder: new JsonEncoder(registry, { ignoreUnknownFields: this.#ignoreUnknownFields, ignoreCase: this.ignoreCase }),
       msgpackModel: new MsgpackModel(registry, this.ignoreCase),
       decoder: new JsonDecoder(registry, this.#answers),

@@ -1,7 +1,8 @@
-import { fromBinary, toJson } from '@bufbuild/protobuf';
+import { toJson } from '@bufbuild/protobuf';
 import type { Schemas } from '../../gateway/schemas/schemas.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
 import type { WireForm } from '../../member/wire/index.ts';
+import { decodeMessage } from '../../member/wire/index.ts';
 import { type Message, messagesIn } from './messages.ts';
 import { type Json, Schema } from './schema.ts';
 
@@ -73,7 +74,7 @@ export class FrameDecoder {
     const own = this.#userTypes?.message(type);
     if (known !== undefined || own === undefined) return known;
     try {
-      return toJson(own, fromBinary(own, bytes), { registry: this.#userTypes!.registry, useProtoFieldName: true }) as Json;
+      return toJson(own, decodeMessage(own, bytes), { registry: this.#userTypes!.registry, useProtoFieldName: true }) as Json;
     } catch {
       return undefined;
     }

@@ -1,12 +1,16 @@
-import { type DescMessage, fromBinary, isMessage, type MessageShape } from '@bufbuild/protobuf';
-import { ProtogateError } from '../../common/errors.ts';
+import { type DescMessage, isMessage, type MessageShape } from '@bufbuild/protobuf';
+import { ProtogateError, toError } from '../../common/errors.ts';
+import { decodeFramework } from '../wire/index.ts';
 
 /** Fields of type `bytes` are views into the given bytes. @throws ProtogateError WIRE_MALFORMED */
 export function decode<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
   try {
-    return fromBinary(schema, bytes);
+    return decodeFramework(schema, bytes);
   } catch (cause) {
-    throw new ProtogateError('WIRE_MALFORMED', `${bytes.length} bytes from a peer are not a valid ${schema.typeName}`, { cause });
+    const problem = toError(cause).message;
+    throw new ProtogateError('WIRE_MALFORMED', `${bytes.length} bytes from a peer are not a valid ${schema.typeName}: ${problem}`, {
+      cause,
+    });
   }
 }
 

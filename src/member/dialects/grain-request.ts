@@ -3,6 +3,7 @@ import { guarded, openField, readerOf, readName, sizedBytes, skipField, stringSi
 import type { GrainDialect, GrainRequestInfo } from './dialect.ts';
 
 const GRAIN_REQUEST = 'cluster.GrainRequest';
+const FIELDS = ['method_index', 'message_data', 'message_type_name'].map((field) => `${GRAIN_REQUEST}.${field}`);
 
 /** Method calls, the same in C# and Go (cluster.md §10.1). */
 export const grainCalls: Pick<GrainDialect, 'callTypeName' | 'encodeCall' | 'readCall'> = {
@@ -42,7 +43,7 @@ function readGrainRequest(bytes: Uint8Array): GrainRequestInfo {
         data = bytes.subarray(reader.pos, stop);
         reader.pos = stop;
       } else if (tag === 0x1a) typeName = readName(reader, end);
-      else skipField(reader, tag, end);
+      else skipField(reader, tag, end, FIELDS);
     }
     return { methodIndex, typeName, data };
   });

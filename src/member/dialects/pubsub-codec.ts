@@ -100,13 +100,13 @@ function writeNumber(writer: Writer, tag: number, value: number): void {
   if (value !== 0) writer.tag(tag).varint(value >>> 0);
 }
 
-/** Calls `read` with the tag of each field up to `end`, and skips the fields that it does not read. */
-function readFields(reader: Reader, end: number, read: (tag: number) => void): void {
+/** Calls `read` with the tag of each field up to `end`, and skips the fields that it does not read. `known`: see `skipField`. */
+function readFields(reader: Reader, end: number, read: (tag: number) => void, known?: readonly string[]): void {
   while (reader.pos < end) {
     const tag = reader.tag();
     const start = reader.pos;
     read(tag);
-    if (reader.pos === start) skipField(reader, tag, end);
+    if (reader.pos === start) skipField(reader, tag, end, known);
   }
 }
 
@@ -222,6 +222,9 @@ function envelopeSize(typeId: number, data: Uint8Array, serializerId: number): n
   return numberSize(typeId) + (data.length === 0 ? 0 : 1 + sizedBytes(data.length)) + numberSize(serializerId);
 }
 
+const BATCH_FIELDS = ['PubSubBatchTransport.type_names', 'PubSubBatchTransport.envelopes'];
+const ENVELOPE_FIELDS = ['PubSubEnvelope.type_id', 'PubSubEnvelope.message_data', 'PubSubEnvelope.serializer_id'];
+
 interface Envelope {
   typeId: number;
   data: Uint8Array;
@@ -233,10 +236,15 @@ function readBatch(reader: Reader, end: number): PubSubBatch {
   const bytes = reader.buf.subarray(reader.pos, end);
   const typeNames: string[] = [];
   const envelopes: Envelope[] = [];
-  readFields(reader, end, (tag) => {
-    if (tag === 0x0a) push(typeNames, readName(reader, end));
-    else if (tag === 0x12) push(envelopes, readEnvelope(reader, openField(reader, end)));
-  });
+  readFields(
+    reader,
+    end,
+    (tag) => {
+      if (tag === 0x0a) push(typeNames, readName(reader, end));
+      else if (tag === 0x12) push(envelopes, readEnvelope(reader, openField(reader, end)));
+    },
+    BATCH_FIELDS,
+  );
   const messages = envelopes.map(({ typeId, data, serializerId }) => {
     const typeName = typeNames[typeId];
     if (typeName === undefined) throw malformed(`type id ${typeId} in a batch with ${typeNames.length} type names`);
@@ -247,11 +255,16 @@ function readBatch(reader: Reader, end: number): PubSubBatch {
 
 function readEnvelope(reader: Reader, end: number): Envelope {
   const envelope: Envelope = { typeId: 0, data: EMPTY, serializerId: 0 };
-  readFields(reader, end, (tag) => {
-    if (tag === 0x08) envelope.typeId = reader.int32();
-    else if (tag === 0x12) envelope.data = readBytes(reader, end);
-    else if (tag === 0x18) envelope.serializerId = reader.int32();
-  });
+  readFields(
+    reader,
+    end,
+    (tag) => {
+      if (tag === 0x08) envelope.typeId = reader.int32();
+      else if (tag === 0x12) envelope.data = readBytes(reader, end);
+      else if (tag === 0x18) envelope.serializerId = reader.int32();
+    },
+    ENVELOPE_FIELDS,
+  );
   return envelope;
 }
 

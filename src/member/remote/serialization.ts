@@ -1,10 +1,7 @@
-import { type DescMessage, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
+import { type DescMessage, type Message, toBinary } from '@bufbuild/protobuf';
 import { ProtogateError } from '../../common/errors.ts';
 import { EncodedMessage } from '../actor/envelope.ts';
-import { checkNames } from '../wire/index.ts';
-
-/** Unknown fields would be views into the received frame, and a short message that waits would keep the whole frame in memory. */
-const WITHOUT_UNKNOWN = { readUnknownFields: false };
+import { checkNames, decodeFramework, decodeMessage } from '../wire/index.ts';
 
 const GOSSIP = /^cluster\.(gossip\.)?GossipRequest$/;
 
@@ -48,7 +45,7 @@ export class Serialization {
 
   /** Registers generated types (protobuf-es). Their messages contain the type name. */
   register(...schemas: readonly DescMessage[]): void {
-    for (const schema of schemas) this.#add(schema, false, (data) => fromBinary(schema, data));
+    for (const schema of schemas) this.#add(schema, false, (data) => decodeMessage(schema, data));
   }
 
   /** Registers the generated types of Proto.Actor itself. All their texts are names, and a message with a longer name is refused. */
@@ -56,7 +53,7 @@ export class Serialization {
     for (const schema of schemas) {
       // A gossip request contains entries of many members. `GossipStore` refuses single entries.
       const check = GOSSIP.test(schema.typeName) ? <Message>(message: Message) => message : checkNames;
-      this.#add(schema, true, (data) => check(fromBinary(schema, data, WITHOUT_UNKNOWN)));
+      this.#add(schema, true, (data) => check(decodeFramework(schema, data)));
     }
   }
 
@@ -91,7 +88,9 @@ export class Serialization {
     try {
       return codec.decode(data);
     } catch (error) {
-      throw new ProtogateError('WIRE_MALFORMED', `the payload is not a valid ${typeName}`, { cause: error });
+      // Errors of other codecs can quote the payload.
+      const problem = error instanceof ProtogateError ? `: ${error.message}` : '';
+      throw new ProtogateError('WIRE_MALFORMED', `the payload is not a valid ${typeName}${problem}`, { cause: error });
     }
   }
 

@@ -11,6 +11,7 @@ export {
   type WireTarget,
 } from './batch.ts';
 export { type EncodedFrame, encodeBatch, OutgoingEnvelope } from './batch-writer.ts';
+export { checkMessage, decodeFramework, decodeMessage } from './decode-message.ts';
 export type { WireForm } from './form.ts';
 export {
   type ConnectRequest,
@@ -28,6 +29,7 @@ export * as wire from './generated-code.ts';
 export { DEFAULT_FRAME_LIMITS, type FrameLimits, MAX_IDENTITY_LENGTH, MAX_NAME_BYTES, MAX_REQUEST_ID } from './limits.ts';
 export { copying, MAX_MESSAGE_DEPTH, MessageReader, unusual } from './message-reader.ts';
 export { pidSize, readPid, type WirePid, writePid } from './pid.ts';
+export { ProtobufChecker, wireTypeOf } from './protobuf-check.ts';
 export { checkNames, guarded, malformed, openField, type Reader, readerOf, readName, skipField } from './reader.ts';
 export type { KeyCodec, ValueCodec } from './values.ts';
 export { sizedBytes, stringSize, varintSize, Writer } from './writer.ts';

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { DescMessage, Message } from '@bufbuild/protobuf';
 
-/** Protobuf-es uses the same limit. */
+/** Maximum depth of nested messages. Protobuf-es and C# have the same limit (remote.md §12). */
 export const MAX_MESSAGE_DEPTH = 100;
 
 /** The state of the current copy. All codecs share it, because copies are synchronous. */
@@ -22,7 +22,7 @@ export function unusual(): never {
   throw UNUSUAL;
 }
 
-/** Reads usual protobuf data of user messages. Throws for everything else: see `unusual`. */
+/** Reads usual protobuf data of user messages, after `checkMessage`. Throws for everything else: see `unusual`. */
 export class MessageReader {
   readonly data: Uint8Array;
   position = 0;

@@ -37,8 +37,13 @@ export function openField(reader: Reader, end: number): number {
   return stop;
 }
 
-/** Skips an unknown field. Refuses groups, because proto3 has no groups, and nested groups could overflow the stack. */
-export function skipField(reader: Reader, tag: number, end: number): void {
+/**
+ * Skips an unknown field. Refuses groups, because proto3 has no groups, and nested groups could overflow the stack.
+ * @param known the names of the fields 1 to n. The caller reads their tags, so here they have another wire type and are refused
+ */
+export function skipField(reader: Reader, tag: number, end: number, known?: readonly string[]): void {
+  const name = known?.[(tag >>> 3) - 1];
+  if (name !== undefined) throw malformed(`${name}: unexpected wire type ${tag & 7}`);
   switch (tag & 7) {
     case 0:
       reader.skip();
@@ -58,7 +63,7 @@ export function skipField(reader: Reader, tag: number, end: number): void {
 }
 
 /** For texts of this length, a native function is faster than a loop over the bytes. */
-const LONG_TEXT_BYTES = 100;
+export const LONG_TEXT_BYTES = 100;
 
 /** Decodes UTF-8. Undefined if the bytes are not valid. Optimized for names, which are nearly always short and ASCII. */
 export function utf8(bytes: Uint8Array, start: number, end: number): string | undefined {

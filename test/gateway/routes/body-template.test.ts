@@ -132,10 +132,10 @@ describe('a body template', () => {
       color: 'RED',
       rating: 5,
       bigWrap: '9007199254740993',
-      extra: { '@type': 'type.googleapis.com/shop.Line', sku: '1.0', total: '9007199254740993' },
+      extra: { '@type': 'x/shop.Line', sku: '1.0', total: '9007199254740993' },
     });
     assert.throws(() => order('$json', { payload: '{"placedAt":1.50}' }), {
-      textForCaller: /placedAt: expected text such as .*, got 1\.5$/,
+      textForCaller: /placedAt: expected text such as .*, got 1\.50$/,
     });
   });
 
@@ -225,11 +225,11 @@ describe('a body template', () => {
       [{ bySku: { any: { skew: 1 } } }, /^bySku\[any\]\.skew: unknown field/],
       [{ parent: { parent: { idd: '$1' } } }, /^parent\.parent\.idd: unknown field/],
       [{ id: '$1', rating: 'five' }, /^rating: expected int32, got "five"/],
-      [{ lines: [{ total: Number('9007199254740993') }] }, /^lines\[0\]\.total: .* loses digits in JSON; write 64-bit integers as strings/],
       [5, /^shop\.Order: expected an object/],
     ] as const) {
       assert.match(String(problemOf(body)), message);
     }
+    assert.throws(() => problemOf({ lines: [{ total: Number('9007199254740993') }] }), { message: /^lines\[0\]\.total: .* in quotes/ });
     const dotnet = { Id: '$1', Lines: [{ SKU: '$1' }], Color: 'Red' };
     assert.match(String(problemOf(dotnet)), /^Id: unknown field/);
     assert.equal(problemOf(dotnet, true), undefined);

@@ -32,7 +32,7 @@ describe('transcoding MessagePack', () => {
         bySku: { a: { blob: '3q0=', total: '9007199254740993', serial: '18446744073709551615', weight: 'NaN', ratio: 2 } },
         notes: { '-5': 'five' },
         flags: { true: '5' },
-        extra: { '@type': 'type.googleapis.com/shop.Line', blob: 'AQ==' },
+        extra: { '@type': 'x/shop.Line', blob: 'AQ==' },
         free: { n: 1, list: [true, null] },
         seal: 'AQI=',
         bigWrap: '5',

@@ -36,7 +36,7 @@ const ORDER = {
   rating: 0,
   placedAt: '2024-01-31T12:00:00.123456789Z',
   took: '1.500s',
-  extra: { '@type': 'x/shop.Line', blob: 'AAE=', total: '12' },
+  extra: { '@type': 'type.googleapis.com/shop.Line', blob: 'AAE=', total: '12' },
   free: { a: [1, 'x', null, { b: true }], c: 1.25 },
   nick: 'n',
   mask: 'id,bySku',
@@ -175,6 +175,8 @@ function unlessRejected<T>(code: string, call: () => T): T | undefined {
 /** If @bufbuild/protobuf accepts the body, it must convert the body to the same bytes. */
 function assertMatchesLibrary(type: string, body: Uint8Array, bytes: Uint8Array): void {
   const desc = schemas.message(type) ?? assert.fail(type);
+  // The library replaces the domain of a type URL, and rounds long numbers. test/soak/protobuf compares these with Go.
+  if (/"@type":"(?!type\.googleapis\.com\/[\w.]+")|[:,[]\s*-?[\d.]{16}/.test(Buffer.from(body).toString())) return;
   let expected: Uint8Array;
   try {
     expected = toBinary(

@@ -75,7 +75,7 @@ describe('transcoding JSON', () => {
         bySku: { K: { qty: 1 } },
         bigWrap: '7',
         free: { Id: 1 },
-        extra: { '@type': 'type.googleapis.com/shop.Line', qty: 3 },
+        extra: { '@type': 'x/shop.Line', qty: 3 },
         ...(form === MSGPACK && { placedAt: '1970-01-01T00:00:00Z' }),
       });
     }
@@ -297,26 +297,27 @@ describe('transcoding JSON', () => {
     assert.equal(({} as Record<string, unknown>)['x'], undefined);
   });
 
-  it('rejects unquoted 64-bit integers that lose digits', () => {
-    const lost = 'a number beyond ±2^53 loses digits in JSON; write 64-bit integers as strings';
-    const cases: [string, string][] = [
-      ['{"lines":[{},{"total":9007199254740993}]}', 'lines[1].total'],
-      ['{"lines":[{"total":-9007199254740993}]}', 'lines[0].total'],
-      ['{"lines":[{"serial": 18446744073709549567}]}', 'lines[0].serial'],
-      ['{"lines":[{"total":9.007199254740993e15}]}', 'lines[0].total'],
-      ['{"lines":[{"marks":[1,\n9007199254740993]}]}', 'lines[0].marks[1]'],
-      ['{"by_sku":{"a":{"total":9007199254740993}}}', 'by_sku["a"].total'],
-      ['{"flags":{"true":9007199254740993}}', 'flags["true"]'],
-      ['{"cash":{"cents":9007199254740993}}', 'cash.cents'],
-      ['{"bigWrap":9007199254740993}', 'bigWrap'],
-      ['{"extra":{"@type":"x/shop.Line","total":9007199254740993}}', 'extra.total'],
-      ['{"extra":{"@type":"x/google.protobuf.Int64Value","value":9007199254740993}}', 'extra.value'],
-      ['{"parent":{"parent":{"bigWrap":9007199254740993}}}', 'parent.parent.bigWrap'],
-    ];
-    for (const [text, path] of cases) assert.equal(jsonRejection(text), `${path}: ${lost}`);
+  it('keeps all digits of unquoted 64-bit integers', () => {
+    for (const text of [
+      '{"lines":[{},{"total":9007199254740993}]}',
+      '{"lines":[{"total":-9007199254740993}]}',
+      '{"lines":[{"serial": 18446744073709549567}]}',
+      '{"lines":[{"marks":[1,\n9007199254740993]}]}',
+      '{"by_sku":{"a":{"total":9007199254740993}}}',
+      '{"flags":{"true":9007199254740993}}',
+      '{"cash":{"cents":9007199254740993}}',
+      '{"extra":{"@type":"type.googleapis.com/shop.Line","total":9007199254740993}}',
+      '{"extra":{"@type":"type.googleapis.com/google.protobuf.Int64Value","value":9007199254740993}}',
+      '{"parent":{"parent":{"bigWrap":9007199254740993}}}',
+    ]) {
+      const quoted = JSON.parse(text.replace(/-?\d{16,}/, '"$&"'));
+      assert.deepEqual(transcoder.toProtobuf('shop.Order', JSON_TYPE, bytesOf(text)), encoded('shop.Order', quoted), text);
+    }
+    const alone = transcoder.toProtobuf('google.protobuf.Int64Value', JSON_TYPE, bytesOf('9007199254740993'));
+    assert.equal(decoded('google.protobuf.Int64Value', alone), '9007199254740993');
     assert.equal(
-      jsonRejection('{"lines":[{"serial":18446744073709551615}]}'),
-      'lines[0].serial: expected uint64, got 18446744073709552000; write 64-bit integers as strings',
+      jsonRejection('{"lines":[{"serial":18446744073709551616}]}'),
+      'lines[0].serial: expected uint64, got 18446744073709551616',
     );
     const line = (text: string) => decoded('shop.Line', transcoder.toProtobuf('shop.Line', JSON_TYPE, bytesOf(text)));
     for (const total of ['9007199254740991', '-9007199254740991', '9e15']) {
@@ -430,6 +431,26 @@ describe('transcoding JSON', () => {
     assert.throws(() => transcoder.toProtobuf('no.Such', PROTOBUF, new Uint8Array()), { code: 'BAD_REQUEST', message: /no\.Such/ });
   });
 
+  it('merges the parts of a reply as Go does, or fails', () => {
+    const reply = (...parts: JsonValue[]) =>
+      String(transcoder.fromProtobuf('shop.Order', JSON_TYPE, Buffer.concat(parts.map((part) => encoded('shop.Order', part)))));
+    assert.equal(reply({ parent: { id: 'a', card: 'c' } }, { parent: { cash: {} } }), '{"parent":{"id":"a","cash":{}}}');
+    assert.throws(() => reply({ took: '0.5s' }, { took: '1s' }), /took has several parts of a google\.protobuf\.Duration/);
+  });
+
+  it('does not drop the content of an Any without a type, or change the paths of a field mask', () => {
+    const reply = (name: string, hex: string) => () => transcoder.fromProtobuf(name, JSON_TYPE, Buffer.from(hex, 'hex'));
+    assert.throws(reply('google.protobuf.Any', '12020801'), /has content, but no type/);
+    assert.throws(reply('google.protobuf.FieldMask', '0a03612c62'), /the path a,b of a field mask/);
+    assert.match(
+      jsonRejection({ extra: { '@type': 'shop.Line' } }),
+      /^extra: expected "@type" such as "type\.googleapis\.com\/shop\.Line"/,
+    );
+    const empty = { '@type': 'x/google.protobuf.Empty' };
+    const bytes = transcoder.toProtobuf('google.protobuf.Any', JSON_TYPE, bytesOf({ value: {}, ...empty }));
+    assert.deepEqual(decoded('google.protobuf.Any', bytes), empty);
+  });
+
   it('passes on a .NET record, which is JSON already, and refuses to convert it', () => {
     const name = 'Shop.Receipt, Shop, Version=1.0.0.0, Culture=neutral, PublicKeyToken=null';
     const reply = (type: ContentType, body: string | Uint8Array, serializerId = 1) =>
@@ -475,8 +496,7 @@ describe('transcoding JSON', () => {
 
 describe('transcoding random orders', () => {
   const text = fc.string({ unit: 'binary' });
-  // JSON.stringify writes -0 as 0, so -0 is excluded.
-  const double = fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0);
+  const double = fc.double({ noNaN: true, noDefaultInfinity: true });
   const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(String);
   const line = fc.record(
     {

@@ -1,5 +1,5 @@
 import { create, type DescMessage, isMessage, type Message, type MessageInitShape } from '@bufbuild/protobuf';
-import { ProtogateError } from '../../../common/errors.ts';
+import { ProtogateError, toError } from '../../../common/errors.ts';
 import { EncodedMessage } from '../../actor/envelope.ts';
 import type { Dialect } from '../../dialects/index.ts';
 import { copying } from '../../wire/index.ts';
@@ -73,7 +73,7 @@ export class GrainCall extends EncodedMessage {
     const { desc, output } = this.method;
     const unreadable = (what: string, cause?: unknown) => {
       const message = `${actor.kind}/${actor.identity} replied to ${desc.name} with ${what} instead of ${output.desc.typeName}`;
-      return new ProtogateError('WIRE_MALFORMED', message, { cause });
+      return new ProtogateError('WIRE_MALFORMED', cause === undefined ? message : `${message}: ${toError(cause).message}`, { cause });
     };
     try {
       if (reply instanceof GrainReply && reply.type === output) return reply.read();

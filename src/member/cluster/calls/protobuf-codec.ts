@@ -9,6 +9,7 @@ import {
 } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import {
+  checkMessage,
   copying,
   EMPTY,
   MAX_MESSAGE_DEPTH,
@@ -44,7 +45,7 @@ type Snapshot<Type extends DescMessage> = MessageShape<Type> | Uint8Array;
 
 /**
  * Copies, encodes and decodes the messages of one type, and the fields that contain such a message. `protogate gen` writes one for each message.
- * If the functions for its fields throw, protobuf-es does the work. So the result, or the error, is always that of protobuf-es.
+ * If the functions for its fields throw, protobuf-es does the work. So the result is always that of protobuf-es.
  */
 export class ProtobufCodec<Type extends DescMessage = DescMessage> implements ValueCodec<MessageShape<Type>> {
   readonly desc: Type;
@@ -125,16 +126,14 @@ export class ProtobufCodec<Type extends DescMessage = DescMessage> implements Va
       for (const { no, wireType, data } of message.$unknown) writer.varint(((no << 3) | wireType) >>> 0).raw(data);
   }
 
-  /** @throws any error if the data is malformed */
+  /** @throws ProtogateError WIRE_MALFORMED with the field */
   decode(data: Uint8Array): MessageShape<Type> {
+    checkMessage(this.desc, data);
     try {
       return this.#read(new MessageReader(data), data.length, this.zero);
     } catch {
       if (data.length > MAX_STRUCT_BYTES && containsStructs(this.desc))
-        throw new ProtogateError(
-          'WIRE_MALFORMED',
-          `${this.desc.typeName} with a google.protobuf.Struct is malformed, or has an unusual encoding`,
-        );
+        throw new ProtogateError('WIRE_MALFORMED', `${this.desc.typeName} with a google.protobuf.Struct has an unusual encoding`);
       return fromBinary(this.desc, new Uint8Array(data));
     }
   }
