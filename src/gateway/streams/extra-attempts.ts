@@ -1,11 +1,15 @@
+import { toError } from '../../common/errors.ts';
+import { limited } from '../../common/limited.ts';
 import { pause } from '../../common/waiting.ts';
 import type { GrainCall } from '../api/cluster-client.ts';
 import type { CallNames, Clusters } from '../api/clusters.ts';
+import type { Message } from '../nats/client/message.ts';
+import type { DeadLetterPublisherOptions } from './dead-letter-publisher.ts';
 
-export interface ExtraAttemptsOptions {
+export interface ExtraAttemptsOptions extends DeadLetterPublisherOptions {
   readonly clusters: Pick<Clusters, 'hasConfirmed'>;
-  /** Calls the actor of a dead letter, and removes the letter if the actor confirms it. Never rejects. */
-  readonly attempt: (sequence: number) => Promise<void>;
+  /** Resolves with true if the actor has confirmed the message. @param sequence in the original stream */
+  readonly call: (message: Message, sequence: number) => Promise<boolean>;
 }
 
 /** The dead letters of one kind. */
@@ -47,6 +51,25 @@ export class ExtraAttempts {
     this.#loop ??= this.#run();
   }
 
+  /** Calls the actor of a dead letter now, and removes the letter if the actor confirms it. Never rejects. */
+  async attempt(sequence: number): Promise<void> {
+    const { deadLetter, stream, durable, call, logger } = this.#options;
+    if (deadLetter === 'drop') return;
+    try {
+      const { letter, message } = await deadLetter.queue.messageOf(deadLetter.stream, sequence);
+      // A recreated dead-letter stream has other letters with the same sequences.
+      if (letter.stream !== stream || letter.durable !== durable || !(await call(message, letter.streamSequence))) return;
+      await deadLetter.queue.remove(deadLetter.stream, sequence);
+      limited(logger, `extra attempt ${stream} ${durable}`)?.info(
+        { stream, sequence },
+        'removed a dead letter: its actor has confirmed it',
+      );
+    } catch (thrown) {
+      // For example, an operator has replayed it.
+      logger.debug({ stream, sequence, err: toError(thrown) }, 'the extra attempt for a dead letter has not completed');
+    }
+  }
+
   /** Resolves when the attempts in progress have ended. The other dead letters stay where they are. */
   async stop(): Promise<void> {
     this.#stop.abort();
@@ -54,13 +77,14 @@ export class ExtraAttempts {
   }
 
   async #run(): Promise<void> {
-    const { clusters, attempt } = this.#options;
+    const { clusters } = this.#options;
     const { signal } = this.#stop;
     while (this.#waiting.size > 0 && (await pause(CHECK_MS, signal))) {
       for (const [kind, { names, sinceMs, sequences }] of this.#waiting) {
         if (!clusters.hasConfirmed(names, sinceMs)) continue;
         this.#waiting.delete(kind);
-        while (sequences.length > 0 && !signal.aborted) await Promise.all(sequences.splice(0, BATCH_SIZE).map((each) => attempt(each)));
+        while (sequences.length > 0 && !signal.aborted)
+          await Promise.all(sequences.splice(0, BATCH_SIZE).map((each) => this.attempt(each)));
       }
     }
     this.#loop = undefined;

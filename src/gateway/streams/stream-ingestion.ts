@@ -16,6 +16,7 @@ import type { PublishAck, StreamInfo, StreamMessage } from '../nats/client/jetst
 import type { Message } from '../nats/client/message.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { TurnBatcher } from '../nats/turn-batcher.ts';
+import type { Outcome } from '../telemetry/call-counts.ts';
 import { CallMetrics } from '../telemetry/call-metrics.ts';
 import { Acknowledger } from './acknowledger.ts';
 import { messageIdOf } from './dead-letter.ts';
@@ -67,11 +68,6 @@ export interface IngestionCounts {
   readonly givenUp: number;
   /** Messages in flight now. */
   readonly inFlight: number;
-}
-
-interface CallEnds {
-  readonly confirm: () => unknown;
-  readonly fail?: (thrown: unknown) => void;
 }
 
 const NEW_DELIVERY = {
@@ -156,7 +152,7 @@ export class StreamIngestion {
     this.#turnGroup = `stream ${stream}`;
     this.#path = new CallPath({ origin: { door: 'stream' }, metrics: options.metrics ?? new CallMetrics(), kinds: clusters });
     this.#deadLetters = new DeadLetterPublisher({ stream, durable, deadLetter, logger });
-    this.#extraAttempts = new ExtraAttempts({ clusters, attempt: (sequence) => this.#callLetter(sequence) });
+    this.#extraAttempts = new ExtraAttempts({ ...options, call: (message, sequence) => this.#callLetter(message, sequence) });
     this.#acknowledger = new Acknowledger(connection, () => this.#inFlight.size > 0);
     this.#infoOf = deliveryInfoReader(stream, durable);
     this.#filter = SubjectPattern.parse(filter);
@@ -334,14 +330,13 @@ export class StreamIngestion {
   #attempt(delivery: Delivery, call: AnyCall): void {
     const startedMs = performance.now();
     delivery.attempts++;
-    void this.#call(delivery.message.subject, call, {
-      confirm: () => {
-        this.#lastRepliedKey = delivery.key;
-        this.#scheduler.onCallEnded(delivery);
-        this.#complete(delivery, 'acked');
-      },
-      fail: (thrown) => this.#afterCall(delivery, () => this.#onFailure(delivery, call, thrown, startedMs)),
-    });
+    const onReply = () => {
+      this.#lastRepliedKey = delivery.key;
+      this.#scheduler.onCallEnded(delivery);
+      this.#complete(delivery, 'acked');
+    };
+    const onError = (thrown: unknown) => this.#afterCall(delivery, () => this.#onFailure(delivery, call, thrown, startedMs));
+    void this.#call(delivery.message.subject, call, onReply, onError);
   }
 
   /** A call can end at once. The scheduler must first finish starting it. */
@@ -352,7 +347,7 @@ export class StreamIngestion {
     });
   }
 
-  #call(subject: string, call: AnyCall, { confirm, fail }: CallEnds): Promise<unknown> {
+  #call(subject: string, call: AnyCall, onReply: () => void, onError?: (thrown: unknown) => void): Promise<Outcome> {
     const { clusters, admit, turns } = this.#options;
     return this.#path.run({
       source: subject,
@@ -360,11 +355,11 @@ export class StreamIngestion {
       admit: (resolved) => admit?.(subject, call, resolved),
       send: (resolved) => turns.run(this.#turnGroup, call.body.length, () => clusters.call(call, resolved)),
       reply: () => {
-        confirm();
+        onReply();
         return OK;
       },
       fail: (thrown) => {
-        fail?.(thrown);
+        onError?.(thrown);
         return failure(thrown);
       },
     });
@@ -440,31 +435,14 @@ export class StreamIngestion {
   #storeThenCall(delivery: Delivery, deliveries: number): Promise<void> {
     const text = `the message was delivered ${deliveries} times without a result, perhaps because it crashes the gateway`;
     return this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError, ({ seq }) =>
-      this.#canRetry(delivery) ? this.#callLetter(seq) : undefined,
+      this.#canRetry(delivery) ? this.#extraAttempts.attempt(seq) : undefined,
     );
   }
 
-  /** Calls the actor of a dead letter once, and removes the letter if the actor confirms it. Never rejects. */
-  async #callLetter(sequence: number): Promise<void> {
-    const { deadLetter, stream, durable, logger } = this.#options;
-    if (deadLetter === 'drop') return;
-    try {
-      const { letter, message } = await deadLetter.queue.messageOf(deadLetter.stream, sequence);
-      // A recreated dead-letter stream has other letters with the same sequences.
-      if (letter.stream !== stream || letter.durable !== durable) return;
-      let isConfirmed = false;
-      await this.#call(message.subject, this.#parseCall(message, letter.streamSequence), { confirm: () => (isConfirmed = true) });
-      if (!isConfirmed) return;
-      this.#counts.acked++;
-      await deadLetter.queue.remove(deadLetter.stream, sequence);
-      limited(logger, `extra attempt ${stream} ${durable}`)?.info(
-        { stream, sequence },
-        'an actor has confirmed a dead letter; it is removed',
-      );
-    } catch (thrown) {
-      // For example, an operator has replayed it.
-      logger.debug({ stream, sequence, err: toError(thrown) }, 'the extra attempt for a dead letter has not completed');
-    }
+  /** Resolves with true if the actor has confirmed the message of a dead letter. */
+  async #callLetter(message: Message, sequence: number): Promise<boolean> {
+    const { code } = await this.#call(message.subject, this.#parseCall(message, sequence), () => this.#counts.acked++);
+    return code === 'OK';
   }
 
   /**
