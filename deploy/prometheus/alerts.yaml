@@ -130,6 +130,14 @@ groups:
           summary: "{{ $labels.instance }} refuses messages to members of {{ $labels.membership }}"
           description: Usually, schemas does not match the .proto files of the members. The log names the type of the message.
 
+      - alert: ProtogateSchemasRefused
+        expr: protogate_schemas_refused == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses changed schemas and keeps the previous ones"
+          description: The command "protogate doctor" shows why. Correct the files before the gateway restarts, because a start accepts an incompatible change.
+
       - alert: ProtogateStalls
         expr: nodejs_eventloop_lag_max_seconds > 1 and on (instance) protogate_part_ready
         labels: { severity: warning }

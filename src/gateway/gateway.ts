@@ -11,6 +11,7 @@ import { checkedAgainst } from './checks/schemas.ts';
 import { Access } from './clusters/access.ts';
 import { GrainCaller } from './clusters/grain-caller.ts';
 import { KindCatalog } from './clusters/kind-catalog.ts';
+import { KindDirectory } from './clusters/kind-directory.ts';
 import type { SourceContext } from './clusters/kind-source.ts';
 import { KindSources } from './clusters/kind-sources.ts';
 import { Membership } from './clusters/membership.ts';
@@ -106,7 +107,8 @@ class Gateway implements RunningGateway {
 
     // The configuration and its files.
     const services = hostedServices(written, hosted, logger);
-    const schemas = new LiveSchemas({ ...checkedAgainst(written, services), logger });
+    const isHosted = (kind: string) => this.#memberships.some(({ kinds }) => kinds === KindDirectory.unknown || kinds.hosts(kind));
+    const schemas = new LiveSchemas({ ...checkedAgainst(written, services), isHosted, logger });
     const config = { ...written, federation: [...written.federation, ...offerHostedKinds(written, hosted, schemas, logger)] };
     const { limits } = config;
     const certificates = new Certificates(config, logger);

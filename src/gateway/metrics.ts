@@ -71,9 +71,14 @@ export function watchCertificates(registry: Registry, certificates: Certificates
 export function watchSchemas(registry: Registry, schemas: LiveSchemas): void {
   readCounter(registry, {
     name: 'protogate_schema_changes_total',
-    help: 'Schema changes while running: taken, or refused because of an error.',
+    help: 'Schema changes while running: taken, or refused because they are invalid or not compatible.',
     labelNames: ['outcome'],
     read: () => Object.entries(schemas.counts).map(([outcome, count]) => [{ outcome }, count]),
+  });
+  readGauge(registry, {
+    name: 'protogate_schemas_refused',
+    help: '1 while the latest schema files are refused.',
+    read: () => [[{}, schemas.refusal === undefined ? 0 : 1]],
   });
 }
 

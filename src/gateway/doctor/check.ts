@@ -44,7 +44,7 @@ export interface Subject {
   /** Before joining, these are clients. So they are not in any member list. */
   readonly memberships: readonly Membership[];
   readonly catalog: KindCatalog;
-  readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete'>;
+  readonly schemas: Pick<LiveSchemas, 'current' | 'incomplete' | 'refusal'>;
   readonly certificates: Certificates;
   /** Undefined without a `nats` section. It is perhaps not connected. */
   readonly nats: NatsConnection | undefined;

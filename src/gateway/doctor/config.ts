@@ -15,6 +15,7 @@ export const configChecks: readonly Check[] = [
     // The schemas of a NATS bucket are known only now.
     run: ({ config, schemas }) => [
       ...(schemas.incomplete ? [] : describeProblems(new ConfigError(findSchemaConflicts(config, schemas.current)))),
+      ...(schemas.refusal ? [problemIn(prefixed('changed schemas are refused: ', schemas.refusal), 'correct the schema files')] : []),
       ...schemas.current.ignored.map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const),
     ],
   },

@@ -3,19 +3,23 @@ import { ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import { Listeners } from '../../common/listeners.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { Problem } from '../../common/problem.ts';
 import { deferred, unlessAborted } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { ConfigProblem, GatewayConfig } from '../config/index.ts';
 import { compileBucket } from './compile-bucket.ts';
 import { listFolder, type SchemaBucket } from './schema-files.ts';
+import { lostKinds, SchemaHistory } from './schema-history.ts';
 import { Schemas } from './schemas.ts';
 
 export interface LiveSchemasOptions {
   readonly config: Pick<GatewayConfig, 'schemas' | 'nats'>;
   /** Returns the first schemas. Blocking. @throws ConfigError (CONFIG_INVALID) */
   readonly load: () => Schemas;
-  /** Compares changed schemas with the configuration. The conflicts are logged. */
+  /** Compares changed schemas with the configuration. A removal that causes a conflict is refused. Other conflicts are logged. */
   readonly findConflicts: (schemas: Schemas) => readonly ConfigProblem[];
+  /** Whether a member may host a kind with exactly this name. Its service must stay. @default no kind is hosted */
+  readonly isHosted?: (kind: string) => boolean;
   readonly logger: Logger;
   /** How often to check the files for changes. File system events do not work for some mounted folders. @default 2000 */
   readonly pollIntervalMs?: number;
@@ -29,15 +33,18 @@ const POLL_INTERVAL_MS = 2000;
 const RETRY_MS = 60_000;
 /** Maximum log lines about changes in 10 s. Any client that can write to the bucket causes them. */
 const LOG_LIMIT = { maxLines: 10 };
+/** Maximum number of incompatible changes in an error. */
+const MAX_LISTED = 5;
 
 /**
  * The current schemas, from the files of the configuration and from a NATS KV bucket. They are compiled again after each change. If that
- * fails, the previous schemas stay in use and the error is logged.
+ * fails, or if the change is not compatible, the previous schemas stay in use: see `refusal`.
  */
 export class LiveSchemas {
   readonly #options: LiveSchemasOptions;
   readonly #listeners = new Listeners();
   readonly #timer: NodeJS.Timeout;
+  readonly #history = new SchemaHistory();
   #current: Schemas;
   /** Fingerprint of the files that were compiled last, with or without success. */
   #compiled: string;
@@ -47,6 +54,7 @@ export class LiveSchemas {
   #bucket: SchemaBucket | undefined;
   /** Why `#current` does not contain the latest files. */
   #problem: string | undefined;
+  #refusal: Problem | undefined;
   #isComplete = false;
   readonly #completed = deferred();
   readonly #failure = deferred();
@@ -73,6 +81,7 @@ export class LiveSchemas {
     const bucket = options.config.nats?.schemaBucket;
     if (bucket === undefined) this.#markComplete();
     else this.#problem = `bucket ${bucket} has not been read yet`;
+    this.#history.add(this.#current, this.#isComplete);
     this.#timer = setInterval(() => this.#poll(), options.pollIntervalMs ?? POLL_INTERVAL_MS);
     this.#timer.unref();
   }
@@ -81,9 +90,17 @@ export class LiveSchemas {
     return this.#current;
   }
 
-  /** Whether `current` may lack types: the latest files were rejected or not read yet, or the module in `host` was not loaded. */
+  /**
+   * Whether `current` lacks files that it must have: those of the bucket were never loaded, or the module in `host` was not loaded. A refused
+   * change does not count. It can last permanently, and the previous schemas are complete.
+   */
   get incomplete(): boolean {
-    return this.#problem !== undefined || this.#current.hosted === undefined;
+    return !this.#isComplete || this.#current.hosted === undefined;
+  }
+
+  /** Why the latest files are not in use. Undefined again when the files are repaired, or the change is undone. */
+  get refusal(): Problem | undefined {
+    return this.#refusal;
   }
 
   /** Ready after all files were compiled once, including those of the bucket. It stays ready if a later change is rejected. */
@@ -97,7 +114,7 @@ export class LiveSchemas {
     signal?.throwIfAborted();
   }
 
-  /** Changes since the start: `taken`, and `refused` because of an error. */
+  /** Changes since the start: `taken`, and `refused` because of an error or an incompatible change. */
   get counts(): { readonly taken: number; readonly refused: number } {
     return this.#counts;
   }
@@ -162,7 +179,8 @@ export class LiveSchemas {
 
   #refuse(thrown: unknown): void {
     this.#counts.refused++;
-    this.#fail(toError(thrown).message);
+    this.#refusal = toError(thrown);
+    this.#fail(this.#refusal.message);
     const effect = this.#isComplete ? 'the previous ones stay in use' : 'the gateway waits for valid ones';
     const text = `changed schemas are refused, ${effect}: ${this.#problem}`;
     limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.error({ bucket: this.#bucket?.name }, text);
@@ -172,12 +190,16 @@ export class LiveSchemas {
     const { config, findConflicts } = this.#options;
     try {
       const schemas = load().withHosted(this.#current.hosted);
+      this.#rejectIncompatible(schemas);
       rejectLostServices(this.#current, schemas);
       this.#current = schemas;
     } catch (thrown) {
       this.#refuse(thrown);
       return;
     }
+    const isComplete = config.nats?.schemaBucket === undefined || this.#bucket !== undefined;
+    this.#history.add(this.#current, isComplete);
+    this.#refusal = undefined;
     this.#counts.taken++;
     const services = this.#current.services.length;
     limited(this.#options.logger, 'schemas', `changed ${this.#counts.taken}`, LOG_LIMIT)?.info({ services }, 'schemas changed');
@@ -185,7 +207,34 @@ export class LiveSchemas {
     for (const { key, message } of findConflicts(this.#current))
       limited(this.#options.logger, `schema conflict ${key}`)?.warn({ key }, `${key} does not match the schemas: ${message}`);
     this.#listeners.emit();
-    if (config.nats?.schemaBucket === undefined || this.#bucket !== undefined) this.#markComplete();
+    if (isComplete) this.#markComplete();
+  }
+
+  /** @throws ProtogateError CONFIG_INVALID */
+  #rejectIncompatible(schemas: Schemas): void {
+    const changes = new Set<string>();
+    for (const change of this.#incompatibilities(schemas)) if (changes.add(change).size > MAX_LISTED) break;
+    if (changes.size === 0) return;
+    const listed = [...changes].map((change, index) => (index < MAX_LISTED ? change : 'and more')).join('; ');
+    const remedy =
+      'undo the change before the gateway restarts, because a start accepts any schemas. If the members and the configuration already match the change, restart the gateway';
+    throw new ProtogateError('CONFIG_INVALID', `the change is not compatible (${listed})`, { remedy });
+  }
+
+  *#incompatibilities(schemas: Schemas): Iterable<string> {
+    const { findConflicts, isHosted } = this.#options;
+    const current = this.#current;
+    yield* this.#history.incompatibilities(schemas);
+    // The first files of the bucket are part of the start. A restart would not help if they were refused.
+    if (!this.#isComplete) return;
+    const lost = lostKinds(current, schemas);
+    for (const kind of lost) if (isHosted?.(kind)) yield `members may host the kind ${kind}, but no service or more than one has this name`;
+    if (lost.length === 0 && [...current.registry].every(({ typeName }) => schemas.registry.get(typeName) !== undefined)) return;
+    // `routes[0]` of `routes[0].method`: an entry that did not work before can get another conflict.
+    const entryOf = ({ key }: ConfigProblem) => key.split('.')[0];
+    const broken = new Set(findConflicts(current).map(entryOf));
+    for (const conflict of findConflicts(schemas))
+      if (!broken.has(entryOf(conflict))) yield `${conflict.key} would not work: ${conflict.summary ?? conflict.message}`;
   }
 
   #logIgnored(): void {

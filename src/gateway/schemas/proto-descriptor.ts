@@ -56,7 +56,7 @@ const inFile = FileDescriptorProtoSchema.field;
 const inMessage = DescriptorProtoSchema.field;
 
 /**
- * Parses a `.proto` file. The result is the descriptor that `buf build` creates, without reserved names and numbers. Type names are not
+ * Parses a `.proto` file. The result is the descriptor that `buf build` creates, without reserved names. Type names are not
  * resolved yet, and the file has no name.
  *
  * @throws Error; see `splitLine`
@@ -151,6 +151,11 @@ const isEnum = (member: protobuf.ReflectionObject): member is protobuf.Enum => m
 const isService = (member: protobuf.ReflectionObject): member is protobuf.Service => member instanceof protobuf.Service;
 const isField = (member: protobuf.ReflectionObject): member is protobuf.Field => member instanceof protobuf.Field;
 
+/** The first and the last number of each range. */
+function reservedNumbers({ reserved = [] }: protobuf.Type | protobuf.Enum): readonly (readonly [number, number])[] {
+  return reserved.filter((entry) => typeof entry !== 'string') as [number, number][];
+}
+
 /** Converts protobufjs objects to descriptors. A `path` is the position in the file, as in `SourceCodeInfo`. */
 class DescriptorBuilder {
   readonly comments: { path: number[]; leadingComments: string }[] = [];
@@ -181,6 +186,7 @@ class DescriptorBuilder {
       ],
       enumType: inner.filter(isEnum).map((member, i) => this.enum(member, [...path, inMessage.enumType.number, i])),
       extension: inner.filter(isField).map((member, i) => this.field(member, [...path, inMessage.extension.number, i])),
+      reservedRange: reservedNumbers(type).map(([start, last]) => ({ start, end: last + 1 })),
       ...optionsOf(MessageOptionsSchema, type),
     });
   }
@@ -215,6 +221,7 @@ class DescriptorBuilder {
         const parsedOptions = [type.valuesOptions?.[name] ?? {}];
         return create(EnumValueDescriptorProtoSchema, { name, number, ...optionsOf(EnumValueOptionsSchema, { parsedOptions }) });
       }),
+      reservedRange: reservedNumbers(type).map(([start, end]) => ({ start, end })),
       ...optionsOf(EnumOptionsSchema, type),
     });
   }

@@ -15,6 +15,7 @@ import { ProtogateError } from '../../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { checkedAgainst } from '../../../src/gateway/checks/schemas.ts';
 import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
+import type { DoctorReport } from '../../../src/gateway/doctor/check.ts';
 import { compileBucket } from '../../../src/gateway/schemas/compile-bucket.ts';
 import { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
@@ -81,20 +82,21 @@ describe('changed schemas', () => {
   });
 
   it('without a service whose file still exists are refused, because the file is probably cut off', async () => {
-    const file = join(folder, 'order.proto');
-    writeFileSync(join(folder, 'other.proto'), 'syntax = "proto3"; message Other {}');
+    const file = join(folder, 'bill.proto');
+    const bills = NARROW.replaceAll('Order', 'Bill');
+    writeFileSync(file, bills);
     await eventually(() => live.counts.taken === 1, PATIENT);
     const problems = [
-      /order\.proto: the file defines nothing: copy it again/,
-      /order\.proto no longer defines a service, such as shop\.Orders: copy/,
+      /bill\.proto: the file defines nothing: copy it again/,
+      /bill\.proto no longer defines a service, such as shop\.Bills: copy/,
     ];
-    for (const [index, text] of ['', NARROW.slice(0, NARROW.indexOf('service'))].entries()) {
+    for (const [index, text] of ['', bills.slice(0, bills.indexOf('service'))].entries()) {
       writeFileSync(file, text);
       await eventually(() => live.counts.refused === index + 1, PATIENT);
       assert.match(live.status().detail, problems[index]!);
-      assert.ok(live.current.serviceFor('Orders'));
+      assert.ok(live.current.serviceFor('Bills'));
     }
-    writeFileSync(file, NARROW.replace('service Orders', 'service Invoices'));
+    writeFileSync(file, bills.replace('service Bills', 'service Invoices'));
     await eventually(() => live.current.serviceFor('Invoices') !== undefined, PATIENT);
     await rm(file);
     await eventually(() => live.current.serviceFor('Invoices') === undefined, PATIENT);
@@ -156,11 +158,12 @@ describe('changed schemas', () => {
   });
 
   it('are compared with the routes', async () => {
-    await writeFile(join(folder, 'order.proto'), NARROW.replace('rpc Place', 'rpc Put'));
+    await writeFile(join(folder, 'order.proto'), NARROW.replace('service Orders', 'service Invoices'));
     await eventually(
-      () => logger.lines.find(({ message }) => /routes\[0\]\.method does not match the schemas: .*no method Place/.test(message)) ?? false,
+      () => logger.lines.some(({ message }) => /routes\[0\]\.kind would not work: no schema defines the kind Orders/.test(message)),
       PATIENT,
     );
+    assert.ok(live.current.serviceFor('Orders'));
   });
 
   describe('in a bucket', () => {
@@ -191,7 +194,7 @@ describe('changed schemas', () => {
       // A change of the schema files does not make the gateway ready, because the bucket is still invalid.
       await writeFile(join(folder, 'order.proto'), WIDE);
       await eventually(() => live.counts.refused === 3, PATIENT);
-      assert.equal(isReady, false);
+      assert.deepEqual([isReady, live.incomplete], [false, true]);
       await live.setBucket(bucket({ 'a/good.proto': message('Good') }));
       await ready;
       assert.equal(live.status().ready, true);
@@ -262,10 +265,11 @@ describe('changed schemas', () => {
       assert.equal(live.incomplete, false);
       for (const files of [{ 'a.proto': Buffer.from('nonsense') }, {}]) {
         await live.setBucket(bucket(files));
-        assert.deepEqual([live.status().ready, live.incomplete, live.current.message('A') !== undefined], [true, true, true]);
+        assert.deepEqual([live.status().ready, live.incomplete, live.current.message('A') !== undefined], [true, false, true]);
+        assert.ok(live.refusal);
       }
       await live.setBucket(bucket({ 'c.proto': message('C') }));
-      assert.deepEqual([live.incomplete, live.current.message('A')], [false, undefined]);
+      assert.deepEqual([live.refusal, live.current.message('A')], [undefined, undefined]);
     });
   });
 });
@@ -327,6 +331,7 @@ describe('a gateway with schemas in a NATS bucket', () => {
     const config = {
       memberships: [rig.membership('m', { dialect: 'csharp' })],
       nats: { schemaBucket: 'SCHEMAS', prefix },
+      http: { listen: '127.0.0.1:0' },
       schemas: [],
       streams: [
         {
@@ -346,7 +351,10 @@ describe('a gateway with schemas in a NATS bucket', () => {
   });
   after(() => rig.close());
 
-  const isReady = () => gateways.every((gateway) => gateway.status().ready);
+  const isReady = () => gateways.every((gateway) => gateway.status().ready && gateway.status().nats?.ready);
+  const get = async ({ addresses }: RunningGateway, path: string) => (await fetch(`http://${addresses.http}/${path}`)).text();
+  const refusedGauges = () =>
+    Promise.all(gateways.map(async (each) => /^protogate_schemas_refused (.)/m.exec(await get(each, 'metrics'))?.[1]));
   const greet = async (prefix = 'grain') => {
     const asked = headers();
     asked.set('Grain-Type', 'hello.HelloRequest');
@@ -360,7 +368,7 @@ describe('a gateway with schemas in a NATS bucket', () => {
   it('waits for schemas in the bucket, and loads changes', async () => {
     const logger = recordingLogger();
     const starting = start('grain', logger);
-    const logged = (text: RegExp) => eventually(() => logger.lines.some(({ message }) => text.test(message)), PATIENT);
+    const logged = (text: RegExp) => eventually(() => assert.match(logger.lines.map(({ message }) => message).join('\n'), text), PATIENT);
     await logged(/the bucket SCHEMAS cannot be read/);
     bucket = await client.jetstream().views.kv('SCHEMAS');
     await logged(/the gateway waits for valid ones: bucket SCHEMAS has no \.proto/);
@@ -382,21 +390,38 @@ describe('a gateway with schemas in a NATS bucket', () => {
     assert.equal((await manager.streams.info('DEAD')).state.messages, 0);
 
     await start('second');
+    await eventually(isReady, PATIENT);
     assert.equal((await greet('second')).error, '', 'a gateway that is ready has the schemas');
+    await bucket.put('greeter.proto', 'package hello; service Greeter {}');
+    await eventually(() => gateways[0]!.clusters.kinds().some(({ service }) => service === 'hello.Greeter'), PATIENT);
+    await bucket.delete('greeter.proto');
+    await logged(/the change is not compatible \(members may host the kind hello.Greeter/);
+    await bucket.put('greeter.proto', 'package hello; service Greeter {}');
+
     await bucket.delete('hello/hello.proto');
-    await eventually(async () => (await greet()).error === 'BAD_REQUEST', PATIENT);
+    await logged(/the change is not compatible \(streams\[0\]\.route\.type would not work/);
+    assert.equal((await greet()).error, '');
+    const { checks }: DoctorReport = JSON.parse(await get(gateways[0]!, 'v1/doctor'));
+    const finding = checks.find(({ code, status }) => code === 'PG001' && status === 'error');
+    assert.match(finding?.title ?? '', /^changed schemas are refused: the change is not compatible/);
+    assert.match(finding?.remedy ?? '', /^undo the change .* restart the gateway$/);
+    await eventually(async () => assert.deepEqual(await refusedGauges(), ['1', '1']), PATIENT);
+
+    // The refusal is not a reason to keep a bad message.
+    await client.jetstream().publish('greetings.x', '{"nonsense":1}');
+    await eventually(async () => (await manager.streams.info('DEAD')).state.messages === 2, PATIENT);
   });
 
   it('keeps its schemas while NATS is down, and loads changes afterwards', async () => {
     const hello = await readFile(join(PACKAGE_FOLDER, 'proto/demo/hello.proto'));
     await bucket.put('hello/hello.proto', hello);
-    await eventually(async () => (await greet()).error === '', PATIENT);
+    await eventually(async () => assert.deepEqual(await refusedGauges(), ['0', '0']), PATIENT);
     await client.close();
     await rig.server.restart();
     client = await connect({ servers: rig.server.url });
     await eventually(isReady, PATIENT);
     assert.equal((await greet()).error, '');
     await (await client.jetstream().views.kv('SCHEMAS')).delete('hello/hello.proto');
-    await eventually(async () => (await greet()).error === 'BAD_REQUEST', PATIENT);
+    await eventually(async () => assert.deepEqual(await refusedGauges(), ['1', '1']), PATIENT);
   });
 });

@@ -46,9 +46,10 @@ function shapeOf(schemas: Schemas): unknown {
           f.fieldKind === 'map' && f.mapKey,
           'delimitedEncoding' in f && f.delimitedEncoding,
         ]);
-        return [type.typeName, fields, type.oneofs.map(({ name }) => name)];
+        return [type.typeName, fields, type.oneofs.map(({ name }) => name), type.proto.reservedRange];
       }
-      if (type.kind === 'enum') return [type.typeName, type.open, type.values.map(({ name, number }) => [name, number])];
+      if (type.kind === 'enum')
+        return [type.typeName, type.open, type.values.map(({ name, number }) => [name, number]), type.proto.reservedRange];
       if (type.kind === 'extension') return [type.typeName, type.extendee.typeName, type.number];
       return [type.typeName, type.methods.map((method) => [method.name, method.input.typeName, method.output.typeName])];
     })

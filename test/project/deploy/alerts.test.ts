@@ -83,6 +83,10 @@ const CASES: Readonly<Record<string, { readonly fires: readonly Series[]; readon
   },
   ProtogateStreamMessagesFailed: counter('protogate_stream_dead_lettered_total', 'protogate_stream_given_up_total'),
   ProtogateMessagesRefused: counter('protogate_remote_refused_total'),
+  ProtogateSchemasRefused: {
+    fires: [{ protogate_schemas_refused: '0x9 1x10' }],
+    silent: ['0x20', '0x19 1', '1x19 0'].map((values) => ({ protogate_schemas_refused: values })),
+  },
   ProtogateStalls: { fires: [lag('0x19 2')], silent: [lag('0.5x20'), lag('2x20', 'another program')] },
 };
 
