@@ -75,14 +75,17 @@ const TEXT_REASONS: Reasons = {
   'Go counts the zeros after the point as digits of an integer': ({ input, go }) => /0\.0+\d+[eE]/.test(input) && isRefused(go),
 };
 
-const withFloats = (text: string): unknown =>
-  JSON.parse(text, (key, value) => (key.startsWith('float') && typeof value === 'number' ? Math.fround(value) : value));
+/** Rounds the fields of the type `float`. */
+function withFloats(text: string): unknown {
+  const round = (_: string, value: unknown) => (typeof value === 'number' ? Math.fround(value) : value);
+  return JSON.parse(text, (key, value) => (/^(float|bySint32)/.test(key) ? JSON.parse(JSON.stringify(value), round) : value));
+}
 
 const BYTES_REASONS: Reasons = {
   'Go takes a field with another wire type for an unknown field, so its value is lost': weSay(/expected wire type/),
   // The tags of the fields 501 to 506, twice.
   'Go merges the parts of a type with a special JSON form': (each) => weSay(/several parts/)(each) || weRefuse(/([a-d][2a]1f).*\1/)(each),
-  'two texts with the fewest digits are equally near to the float': ({ ours, go }) =>
+  'Go writes the same float with another last digit': ({ ours, go }) =>
     !isRefused(ours) && !isRefused(go) && isDeepStrictEqual(withFloats(ours as string), withFloats(go)),
 };
 
