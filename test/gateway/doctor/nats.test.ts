@@ -128,6 +128,12 @@ describe('the checks of NATS', () => {
     await close();
   });
 
+  it('PG002 finds rules that deny every call over NATS', async () => {
+    assert.deepEqual(await titlesOf(config({ http: { listen: '127.0.0.1:0' }, access: [{ door: 'http' }] }), 'PG002'), [
+      'PG002 access: denies every call over NATS',
+    ]);
+  });
+
   it('PG601 finds an open HTTP API', async () => {
     const http = { listen: '0.0.0.0:0' };
     assert.match((await titlesOf(config({ http }), 'PG601')).join(), /every program that can reach 0\.0\.0\.0:0 can call every actor/);

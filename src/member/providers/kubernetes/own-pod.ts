@@ -101,7 +101,7 @@ export class OwnPod {
 export function checkNamespace({ namespace, ownNamespace }: PodEnvironment): void {
   if (namespace === ownNamespace) return;
   const cause = `a member must run in the namespace of its cluster, ${namespace}, but this pod runs in ${ownNamespace}`;
-  throw new ProtogateError('CONFIG_INVALID', cause, { remedy: `run it in ${namespace}, or use the role client` });
+  throw new ProtogateError('CONFIG_INVALID', cause, { remedy: `run it in ${namespace}, or host no kinds and use the role client` });
 }
 
 /**
@@ -121,5 +121,7 @@ export async function checkOwnPod(pod: Pod, self: Pick<Member, 'host' | 'port'>,
   // Our labels would replace those of the other process, and its cluster would evict it.
   if (port === undefined || port === self.port || (await reachable([{ host: pod.ip, port }], CONNECT_MS)).length === 0) return;
   const cause = `pod ${pod.name} already announces a member of ${clusterIn(pod)} on port ${port}, and ${ONE_MEMBER_PER_POD}`;
-  throw new ProtogateError('CONFIG_INVALID', cause, { remedy: 'use the role client, or a separate pod (docs/kubernetes.md)' });
+  throw new ProtogateError('CONFIG_INVALID', cause, {
+    remedy: 'use a separate pod, or host no kinds and use the role client (docs/kubernetes.md)',
+  });
 }
