@@ -98,7 +98,9 @@ export class SmallApiServer implements ApiServer {
     const reading = name ? 'get' : query.get('watch') === 'true' ? 'watch' : 'list';
     const request = { verb: incoming.method === 'GET' ? reading : incoming.method!.toLowerCase(), namespace, query, body };
     const token = incoming.headers.authorization?.replace('Bearer ', '') ?? '';
-    if (token !== 'admin') {
+    // The connections of the test stay open. They must not look like resources that a provider has not released.
+    if (token === 'admin') incoming.socket.unref();
+    else {
       this.requests.push(request);
       if (this.fault?.(request, response)) return;
       this.#authorize(token, request, name);
