@@ -8,6 +8,7 @@ const files = [
   'test/interop/conformance',
   'test/interop/kubernetes',
   'test/interop/federation.test.ts',
+  'test/interop/membership-lifecycle.test.ts',
   'test/project/package/package.test.ts',
   'test/member/cluster/simulation.test.ts',
 ];

@@ -85,10 +85,15 @@ async function hostsOf(peer: Peer): Promise<ReadonlyMap<string, string>> {
   return hosts;
 }
 
+const goLeftOut = chooseSome(
+  1,
+  (['go-p', 'go-s'] as const).filter((kind) => !skipWithout(kind)),
+);
+
 // Concurrent, because these tests mostly wait for TTLs and for suspended processes.
 describe('membership lifecycle', { concurrency: true }, () => {
   for (const kind of ['csharp', 'go-p', 'go-s'] as const) {
-    describe(`in a cluster with ${kind}`, { concurrency: 1, skip: skipWithout(kind) }, () => {
+    describe(`in a cluster with ${kind}`, { concurrency: 1, skip: skipWithout(kind) || goLeftOut(kind) }, () => {
       const local = new LocalHost();
       let server: ConsulServer;
       let peer: Peer;

@@ -95,11 +95,16 @@ function urlOf({ client_addr, ports }: AgentConfig): string {
   return `http://${client_addr}:${ports.http}`;
 }
 
+/** The output of `consul version`, by program. It costs half as much as the start of an agent. */
+const versions = new Map<string, Promise<{ readonly stdout: string }>>();
+
 async function agentConfig(
   { persistent = false, managementToken, host = '127.0.0.1' }: ConsulServerOptions,
   server: AgentConfig | undefined,
 ) {
-  const { stdout } = await promisify(execFile)(programOf('consul'), ['version']);
+  const program = programOf('consul');
+  if (!versions.has(program)) versions.set(program, promisify(execFile)(program, ['version']));
+  const { stdout } = await versions.get(program)!;
   const [major = 0, minor = 0] = /v(\d+)\.(\d+)/.exec(stdout)?.slice(1).map(Number) ?? [];
   const since = (release: number) => major > 1 || minor >= release;
   return {

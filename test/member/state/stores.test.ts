@@ -3,11 +3,13 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { ProtogateError } from '../../../src/common/errors.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore, type NatsStoreOptions } from '../../../src/gateway/nats/nats-store.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
+import { moduleInCheckout, programInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { ConsulStore, NEW } from '../../../src/member/state/index.ts';
 import { codeIs, MemoryLogger } from '../actor/support.ts';
 import { storeCompliance } from './compliance.ts';
@@ -20,8 +22,8 @@ for (const [name, open] of Object.entries(rigs)) storeCompliance(name, open, { h
 
 /** Uses both stores, with a NATS server that starts late, and closes nothing. */
 const PROGRAM = `
-import { ConsulStore, NEW } from './src/index.ts';
-import { NatsStore } from './src/nats.ts';
+import { ConsulStore, NEW } from '${pathToFileURL(moduleInCheckout('src/index.ts'))}';
+import { NatsStore } from '${pathToFileURL(moduleInCheckout('src/nats.ts'))}';
 const [consul, nats] = process.argv.slice(-2);
 const key = { kind: 'Person', identity: 'Roger' };
 for (const store of [new ConsulStore({ url: consul }), new NatsStore({ url: nats, bucket: 'state' })]) {
@@ -35,7 +37,8 @@ test('a program ends although it does not close its stores', async (t) => {
   const servers = await Promise.all([ConsulServer.start(), NatsServer.start({ jetStream: true })]);
   t.after(() => Promise.all(servers.map((server) => server.stop())));
   const urls = servers.map(({ url }) => url);
-  const program = promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', PROGRAM, '--', ...urls], {
+  const flags = programInCheckout('src/index.ts').slice(0, -1);
+  const program = promisify(execFile)(process.execPath, [...flags, '--input-type=module', '-e', PROGRAM, '--', ...urls], {
     timeout: 60_000,
   });
   assert.equal((await program).stdout, 'stored\nstored\n');
