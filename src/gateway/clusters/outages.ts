@@ -81,7 +81,7 @@ export class Outages {
     }
     if ((code !== 'UNREACHABLE' && code !== 'TIMEOUT') || kind === undefined || membership === undefined) return error;
     const store = this.#stores.of(membership, kind);
-    // The actor can run on another gateway, so this one may not have seen the error of the store.
+    // The actor can run on another gateway, so this one has perhaps not seen the error of the store.
     if (store !== undefined && code === 'UNREACHABLE') await within(store.suspect(), PROBE_WAIT_MS);
     const problem = this.#catalog.configuredAs(kind, membership).length > 0 ? this.of({ kind, membership }) : store?.problem;
     if (problem === undefined || error.code === 'UNREACHABLE') return error;

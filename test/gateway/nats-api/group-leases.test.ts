@@ -108,6 +108,7 @@ class SimulatedGateway {
       },
       flush: async () => {},
       publish: (subject: string, data: Uint8Array) => this.#publish(subject, data),
+      send: (subject: string, data: Uint8Array) => this.#publish(subject, data) === 'sent',
       subscribe: (_: string, handler: (message: Message) => void) => {
         this.#receive = handler;
         return async () => {};

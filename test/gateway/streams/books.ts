@@ -106,7 +106,7 @@ export class Books {
         request.respond('{"message":{},"state":1}');
       },
     });
-    await this.client.flush();
+    await eventually(() => this.client.flush(), PATIENT);
   }
 
   async startHost(): Promise<void> {
@@ -228,7 +228,9 @@ async function during(books: Books, faults: readonly Fault[]): Promise<void> {
   await books.publish('b', 1);
   const wrong = faults.flatMap((fault) => fault.wrong ?? []);
   const ends: (() => unknown)[] = [];
-  for (const { begin, isMidway } of faults) if (begin && !isMidway) ends.push(await begin(books));
+  // The other faults need all NATS servers to begin.
+  const ordered = faults.toSorted((a, b) => Number(a.needsCluster ?? false) - Number(b.needsCluster ?? false));
+  for (const { begin, isMidway } of ordered) if (begin && !isMidway) ends.push(await begin(books));
   await books.startReader(wrong);
   for (const { begin, isMidway } of faults) if (begin && isMidway) ends.push(await begin(books));
   await elapse(3000, 'the faults last much longer than the attempts of a message');
