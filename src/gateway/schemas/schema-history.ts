@@ -1,4 +1,12 @@
-import { type DescEnum, type DescExtension, type DescField, type DescMessage, type DescService, ScalarType } from '@bufbuild/protobuf';
+import {
+  type DescEnum,
+  type DescEnumValue,
+  type DescExtension,
+  type DescField,
+  type DescMessage,
+  type DescService,
+  ScalarType,
+} from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { heldBytes } from '../../common/byte-budget.ts';
 import { excerpt } from '../../common/excerpt.ts';
@@ -11,6 +19,8 @@ interface Item {
   readonly number: number;
   /** What else must stay the same, such as its type. */
   readonly traits: Readonly<Record<string, string>>;
+  /** Its names in JSON, in lower case because of `fieldNames: ignoreCase`. */
+  readonly keys?: readonly string[];
   readonly isRequired?: boolean;
   /** It is defined in another file, so it can disappear with that file. */
   readonly isExtension?: boolean;
@@ -35,7 +45,7 @@ const MAX_GROWTH_BYTES = 256 * 1024 ** 2;
 
 /**
  * Every definition that this process has used. Members can still use each of them, so new schemas must be compatible with all: also with
- * those that an earlier change has removed. The rules are those of `buf breaking` with WIRE_JSON, but no type of a field may change.
+ * those that an earlier change has removed. The rules are those of `buf breaking` with WIRE_JSON, but the type and presence of a field are fixed.
  */
 export class SchemaHistory {
   /** Messages and enums by kind and full name. Services by each name of a kind that has meant them. */
@@ -50,7 +60,7 @@ export class SchemaHistory {
       if (!this.#outlines.has(key)) this.#bytes += heldBytes(key, outline.typeName);
       this.#outlines.set(key, known);
       for (const [name, item] of outline.items) {
-        if (!known.items.has(name)) this.#bytes += heldBytes(name, ...Object.values(item.traits));
+        if (!known.items.has(name)) this.#bytes += heldBytes(name, ...(item.keys ?? []), ...Object.values(item.traits));
         known.items.set(name, item);
       }
       for (const [text, range] of outline.reserved) {
@@ -86,9 +96,10 @@ function* compare(known: Outline, { typeName, itemsAre, items, reserved }: Outli
     const now = items.get(before.name);
     if (now === undefined) continue;
     if (now.number !== before.number) yield `${describe(now)} moves from number ${before.number} to ${now.number}`;
-    for (const [trait, value] of Object.entries(before.traits))
-      if (now.traits[trait] !== value)
-        yield `${describe(now)} changes its ${trait} from ${excerpt(value)} to ${excerpt(now.traits[trait] as string)}`;
+    else
+      for (const [trait, value] of Object.entries(before.traits))
+        if (now.traits[trait] !== value)
+          yield `${describe(now)} changes its ${trait} from ${excerpt(value)} to ${excerpt(now.traits[trait] as string)}`;
   }
   const retired = within(reserved, missing);
   for (const before of missing) {
@@ -100,6 +111,11 @@ function* compare(known: Outline, { typeName, itemsAre, items, reserved }: Outli
   }
   for (const item of within(known.reserved, added)) yield `${describe(item)} has the number ${item.number}, which was reserved`;
   for (const item of added) if (item.isRequired) yield `${describe(item)} is new and required`;
+  const byKey = new Map([...known.items.values()].flatMap((item) => (item.keys ?? []).map((key) => [key, item])));
+  for (const item of added) {
+    const other = item.keys?.map((key) => byKey.get(key)).find((before) => before !== undefined && before.number !== item.number);
+    if (other !== undefined) yield `${describe(item)} is new, and JSON could confuse it with ${excerpt(other.name)}`;
+  }
 }
 
 /** The items whose numbers are in a range. It sorts both, because a file in a bucket can have very many of each. */
@@ -153,21 +169,31 @@ function outlineOf(type: DescService | DescMessage | DescEnum): Outline {
   // The end of a range is included for enums, but not for messages.
   const reserved = type.proto.reservedRange.map(({ start, end }) => [start, type.kind === 'enum' ? end : end - 1] as const);
   if (type.kind === 'message') return outline('field', type.fields.map(fieldOf), reserved);
-  const values = type.values.map(({ name, number }) => ({ name, number, traits: {} }));
+  // Replies have the first of several names of a number.
+  const names = new Map(type.values.toReversed().map(({ number, jsonName }) => [number, jsonName]));
+  const values = type.values.map((value) => {
+    return { name: value.name, number: value.number, keys: keysOf(value), traits: { 'name in replies': names.get(value.number)! } };
+  });
   return outline('enum value', values, reserved);
 }
 
 function fieldOf(field: DescField | DescExtension): Item {
   const isRequired = field.presence === FeatureSet_FieldPresence.LEGACY_REQUIRED;
+  const isZeroDefault = !/^(?:string|bytes|enum )/.test(typeOf(field)) && ['0', 'false'].includes(field.proto.defaultValue);
   const traits = {
     type: typeOf(field),
-    // `optional` is not a change: the bytes and the JSON of a value stay the same.
     label: field.fieldKind === 'list' ? 'repeated' : isRequired ? 'required' : 'singular',
+    // With implicit presence, a zero is not sent. A member with explicit presence reads this as a missing value.
+    presence: field.presence === FeatureSet_FieldPresence.IMPLICIT ? 'implicit' : 'explicit (optional)',
     'JSON name': field.jsonName,
     oneof: field.oneof?.name ?? '(none)',
-    default: field.proto.defaultValue || '(none)',
+    default: (!isZeroDefault && field.proto.defaultValue) || '(none)',
   };
-  return { name: field.name, number: field.number, traits, isRequired };
+  return { name: field.name, number: field.number, traits, keys: keysOf(field), isRequired };
+}
+
+function keysOf({ kind, name, jsonName }: DescField | DescExtension | DescEnumValue): readonly string[] {
+  return (kind === 'extension' ? [] : [name, jsonName]).map((key) => key.toLowerCase());
 }
 
 function typeOf(field: DescField | DescExtension): string {
