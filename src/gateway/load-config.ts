@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
 import { toError } from '../common/errors.ts';
+import { NumberText } from '../common/number-text.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { findCredentialProblems } from './config/credential-files.ts';
 import { type Draft, readDocument, type Tree } from './config/document.ts';
@@ -71,7 +72,7 @@ async function readText(file: string): Promise<string> {
 /** Makes paths absolute and checks that they exist. Otherwise a missing file would cause an error later, without the line number. */
 function resolvePaths(draft: Draft, shape: Shape | undefined, tree: Tree, path: Path, file: string | undefined): Tree {
   if (Array.isArray(tree)) return tree.map((item, index) => resolvePaths(draft, shape?.items, item, [...path, index], file));
-  if (tree !== null && typeof tree === 'object') {
+  if (tree !== null && typeof tree === 'object' && !(tree instanceof NumberText)) {
     for (const [key, value] of Object.entries(tree)) {
       tree[key] = resolvePaths(draft, shape && shapeAt(shape, [key]), value, [...path, key], file);
     }

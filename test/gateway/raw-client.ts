@@ -19,7 +19,7 @@ export class RawClient {
     return new RawClient(socket);
   }
 
-  publish(subject: string, reply: string, block: string, body = ''): void {
+  publish(subject: string, reply: string, block: string | Uint8Array, body = ''): void {
     const headers = Buffer.from(block);
     const size = headers.length + Buffer.byteLength(body);
     const op = `HPUB ${subject} ${reply === '' ? '' : `${reply} `}${headers.length} ${size}\r\n`;

@@ -10,16 +10,18 @@ import {
   type Node,
   type Pair,
   parseDocument,
+  type Scalar,
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
 import { toError } from '../../common/errors.ts';
+import { JSON_NUMBER, NumberText } from '../../common/number-text.ts';
 import { type Interpolation, interpolate } from './interpolation.ts';
 import { formatPath, type Path } from './path.ts';
 import { ConfigError, type ConfigProblem, formatProblem, type Origin } from './problem.ts';
 
-/** Mappings, lists and scalars as written, before any check. */
-export type Tree = string | number | boolean | null | Tree[] | { [key: string]: Tree };
+/** Mappings, lists and scalars as written, before any check. Only the `body` of a route can contain a `NumberText`. */
+export type Tree = string | number | NumberText | boolean | null | Tree[] | { [key: string]: Tree };
 
 /** The merged values of all sources so far. */
 export interface Draft {
@@ -93,6 +95,7 @@ class TreeReader {
     }
     if (isMap(node) || isSeq(node)) return this.#collection(node, path);
     const value = isScalar(node) ? node.value : null;
+    if (typeof value === 'number' && path.includes('body')) return this.#constant(value, (node as Scalar).source as string, path);
     return typeof value === 'string' ? this.#text(value, path) : (value as number | boolean | null);
   }
 
@@ -162,6 +165,13 @@ class TreeReader {
     return tree;
   }
 
+  /** A number in the `body` of a route keeps its digits, because its field can be a string or have 64 bits. */
+  #constant(value: number, written: string, path: Path): Tree | undefined {
+    if (String(value) === written && Math.abs(value) < 2 ** 53) return value;
+    if (JSON_NUMBER.test(written)) return new NumberText(written);
+    return this.#report(path, 'is a number that YAML would change; write it as in JSON, or put it in quotes');
+  }
+
   #text(written: string, path: Path): string | undefined {
     try {
       const filled = this.#interpolation.fill(written);
@@ -181,5 +191,6 @@ class TreeReader {
 }
 
 function nameOf({ key }: Pair): string {
-  return isScalar(key) ? String(key.value) : '';
+  // The key `007` of a map in a `body` must not become `7`.
+  return isScalar(key) ? String(typeof key.value === 'number' ? key.source : key.value) : '';
 }

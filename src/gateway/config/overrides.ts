@@ -1,4 +1,5 @@
 import { didYouMean, nearest } from '../../common/nearest.ts';
+import { NumberText } from '../../common/number-text.ts';
 import type { Draft, Tree } from './document.ts';
 import { formatPath, type Path } from './path.ts';
 import type { Origin } from './problem.ts';
@@ -85,7 +86,8 @@ function assign(draft: Draft, path: Path, value: string): string | undefined {
       if (part > node.length) return `skips item ${node.length} of the list`;
       node = node[part] = next === undefined ? value : (node[part] ?? emptyFor(next));
     } else {
-      if (node === null || typeof node !== 'object' || Array.isArray(node)) return `${above || 'the file'} is not a mapping`;
+      if (node === null || typeof node !== 'object' || Array.isArray(node) || node instanceof NumberText)
+        return `${above || 'the file'} is not a mapping`;
       node = node[part] = next === undefined ? value : (node[part] ?? emptyFor(next));
     }
   }

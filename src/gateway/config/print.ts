@@ -1,3 +1,4 @@
+import { NumberText } from '../../common/number-text.ts';
 import { Secret } from '../../common/secret.ts';
 import { formatDuration, formatSize } from '../../common/units.ts';
 import { formatPath, type Path } from './path.ts';
@@ -26,7 +27,7 @@ function entriesOf(value: unknown, path: Path, shape: Shape, loaded: Pick<Loaded
 }
 
 function leafOf(value: unknown, shape: Shape): ConfigEntry['value'] | undefined {
-  if (value instanceof Secret) return String(value);
+  if (value instanceof Secret || value instanceof NumberText) return String(value);
   if (shape.writeOnly === true) return '***';
   if (shape.format === 'time-span') return formatDuration(value as number);
   if (shape.format === 'byte-size') return formatSize(value as number);

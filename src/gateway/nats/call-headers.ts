@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
 import type { ContentType } from '../api/cluster-client.ts';
-import { headerProblem } from './client/header-decoder.ts';
+import { checkHeaderValue, headerProblem } from './client/header-decoder.ts';
 import type { Headers } from './client/message.ts';
 
 /** Every request to a program has this header. If a gateway receives it, another gateway uses this one as a program (docs/programs.md). */
@@ -21,7 +21,12 @@ export function isCallerHeader(name: string): boolean {
 export function readMessageHeaders(headers: Headers, fixed?: ContentType, ignoreAccept?: boolean): CallHeaders {
   const problem = headerProblem(headers);
   if (problem !== undefined) throw new ProtogateError('BAD_REQUEST', problem);
-  if (!headers.has(KIND_HEADER)) return readCallHeaders(headers, fixed, ignoreAccept);
+  const read = (headers.has(KIND_HEADER) ? readGatewayHeaders : readCallHeaders)(headers, fixed, ignoreAccept);
+  for (const name in read.passedOn) checkHeaderValue(headers, name, read.passedOn[name]);
+  return read;
+}
+
+function readGatewayHeaders(headers: Headers, fixed?: ContentType, ignoreAccept?: boolean): CallHeaders {
   const all = [...headers];
   const ofCall = all.filter(([name]) => !OF_SENDER.test(name));
   // The caller is a member of another cluster. Its headers have any names, and they must not change.

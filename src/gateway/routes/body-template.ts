@@ -1,4 +1,5 @@
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { NumberText } from '../../common/number-text.ts';
 import { writeExactJson } from '../transcode/exact-json.ts';
 import { Template, type TemplateSource } from './template.ts';
 
@@ -60,12 +61,12 @@ export class BodyTemplate {
 
   #compile(written: unknown, path: string): Build {
     if (typeof written === 'string') return this.#compileText(written, path);
-    // The parser of YAML has already rounded the number. `.inf` and `.nan` would become null.
+    // A number from code may be rounded already: one from a file is a `NumberText`. Infinity and NaN would become null.
     if (typeof written === 'number' && (!Number.isFinite(written) || (Math.abs(written) >= 2 ** 53 && Math.abs(written) <= 2 ** 64))) {
       const remedy = 'write it in quotes, such as "9007199254740993" or "Infinity"';
       throw new ProtogateError('CONFIG_INVALID', `${path === '' ? '' : `${path}: `}the number would be changed`, { remedy });
     }
-    if (typeof written !== 'object' || written === null) return () => written;
+    if (typeof written !== 'object' || written === null || written instanceof NumberText) return () => written;
     if (Array.isArray(written)) {
       const items = written.map((item, index) => this.#compile(item, `${path}[${index}]`));
       return (source) => items.map((build) => build(source)).filter((item) => item !== undefined);

@@ -1,5 +1,7 @@
+import { ProtogateError } from '../../common/errors.ts';
 import { onlyValue } from '../api/call-headers.ts';
 import type { ContentType } from '../api/cluster-client.ts';
+import { checkHeaderValue } from '../nats/client/header-decoder.ts';
 import type { Message } from '../nats/client/message.ts';
 import type { SubjectPattern } from '../nats/subject-pattern.ts';
 import { type JsonPath, valueAt } from './json-path.ts';
@@ -25,16 +27,20 @@ export class RoutedMessage implements TemplateSource {
     this.#ignoreCase = ignoreCase;
   }
 
+  /** @throws ProtogateError BAD_REQUEST if the text has U+FFFD, which replaces the invalid bytes of a subject */
   capture(number: number): string {
-    return this.#pattern.capture(this.#message.subject, number);
+    const text = this.#pattern.capture(this.#message.subject, number);
+    if (text.includes('\uFFFD')) throw new ProtogateError('BAD_REQUEST', `$${number} of the subject is not valid UTF-8`);
+    return text;
   }
 
-  /** Finds a header. The case of the name does not matter. @throws ProtogateError BAD_REQUEST if the header has different values */
+  /** Finds a header. The case of the name does not matter. @throws ProtogateError BAD_REQUEST if the header has different values or is not UTF-8 */
   header(name: string): string | undefined {
     let found: string | undefined;
     for (const [key, values] of this.#message.headers ?? []) {
       if (key.toLowerCase() === name.toLowerCase()) for (const value of values) found = onlyValue(name, value, found);
     }
+    checkHeaderValue(this.#message.headers, name, found);
     return found;
   }
 

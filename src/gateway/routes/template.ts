@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
 import { detached } from '../../common/excerpt.ts';
+import { NumberText } from '../../common/number-text.ts';
 import { MAX_IDENTITY_LENGTH } from '../../member/wire/limits.ts';
-import { NumberText } from '../transcode/exact-json.ts';
 import { formatSteps, type JsonPath, MAX_STEPS } from './json-path.ts';
 
 /** Reads the values that a template refers to. Returns undefined if the message does not have the value. */

@@ -4,7 +4,7 @@ import { create, createFileRegistry, type DescFile } from '@bufbuild/protobuf';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { decodeMessage } from '../../member/wire/index.ts';
+import { decodeDescriptorSet } from '../../member/wire/index.ts';
 import { type ProtoFile, readProtoSources, readRegularFile } from './proto-source.ts';
 import { addJsonNames, BUILT_IN_FILES, checkLength, nameIn, PROTOTYPE, prototypeProblem, type SchemaSource } from './schema-source.ts';
 
@@ -88,7 +88,7 @@ const isBuiltIn = (name: string): boolean => BUILT_IN_FILES.some((file) => file.
 
 function readDescriptorSet({ path, content }: ProtoFile): readonly SchemaSource[] {
   try {
-    const set = decodeMessage(FileDescriptorSetSchema, content ?? readRegularFile(path));
+    const set = decodeDescriptorSet(content ?? readRegularFile(path));
     if (set.file.length === 0 || set.$unknown) throw new Error('it contains no files');
     for (const file of set.file) {
       checkLength(file.package);

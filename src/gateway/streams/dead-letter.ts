@@ -36,16 +36,15 @@ export interface Failure {
 
 /**
  * Returns the headers of a dead letter: the original headers, and `Dead-Letter-…`. Original `Nats-…` headers are renamed, because the server would
- * interpret them. If one of the original headers cannot be read, all of them are kept as one text in base64.
+ * interpret them. If one of the original headers cannot be read or is not UTF-8, all of them are kept as one text in base64.
  */
 export function deadLetterHeaders(message: StreamMessage, durable: string, { error, outcome, attempts }: Failure): Headers {
   const { info, subject } = message;
   const headers = createHeaders();
   const problem = headerProblem(message.headers);
-  if (problem !== undefined) {
-    headers.set(UNREAD, printable(problem));
-    headers.set(`${PREFIX}Raw-Headers`, Buffer.from(rawHeadersOf(message.headers)).toString('base64'));
-  }
+  const raw = rawHeadersOf(message.headers);
+  if (problem !== undefined) headers.set(UNREAD, printable(problem));
+  if (raw.length > 0) headers.set(`${PREFIX}Raw-Headers`, Buffer.from(raw).toString('base64'));
   for (const [name, values] of (problem === undefined && message.headers) || []) {
     if (name.toLowerCase().startsWith(PREFIX.toLowerCase())) continue;
     for (const value of values) headers.append(isNatsHeader(name) ? `${PREFIX}${name}` : name, value);

@@ -12,6 +12,7 @@ import type { Turns } from '../calls/turns.ts';
 import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleteMarker } from '../nats/client/delete-marker.ts';
+import { checkHeaderValue } from '../nats/client/header-decoder.ts';
 import type { PublishAck, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
 import type { Message } from '../nats/client/message.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
@@ -302,6 +303,7 @@ export class StreamIngestion {
     const { clusters, callOf, contentType, admit, stream } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence);
+    checkHeaderValue(message.headers, 'Nats-Msg-Id', id);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
     // A stream delivers at least once, whatever `Grain-Resend` says.
     const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn, resend: undefined }) };

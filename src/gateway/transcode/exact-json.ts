@@ -1,4 +1,5 @@
 import { entriesOf } from '../../common/entries-of.ts';
+import { NumberText } from '../../common/number-text.ts';
 import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
 import { endOfString } from './json-keys.ts';
 import type { MsgpackValue } from './msgpack.ts';
@@ -19,20 +20,6 @@ const LITERALS: ReadonlyMap<string, unknown> = new Map<string, unknown>([
 export const LONG_NUMBER = /(?:^|[\s:,[])-?\d(?:[\d.]{15}|[\d.]*[eE]-\d{3})/;
 
 type Container = unknown[] | Record<string, unknown>;
-
-/** A number as it was written, such as `12.50`. It stays text until the type of its field is known. */
-export class NumberText {
-  // Private, because a template can read the own properties of a value.
-  readonly #text: string;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  toString(): string {
-    return this.#text;
-  }
-}
 
 /**
  * Converts JSON to a tree in which each number is a `NumberText`. `JSON.parse` would change the digits of 12.50 and of long numbers.

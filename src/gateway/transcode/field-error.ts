@@ -1,5 +1,5 @@
 import { type DescExtension, type DescField, ScalarType } from '@bufbuild/protobuf';
-import { NumberText } from './exact-json.ts';
+import { NumberText } from '../../common/number-text.ts';
 
 /** Maximum length of a value or key in an error, in characters. */
 const MAX_SHOWN_LENGTH = 40;

@@ -93,7 +93,7 @@ export class JsonDecoder {
   }
 
   #decodeMessage(type: TypeEntry, bytes: Uint8Array, depth: number): JsonValue {
-    if (type.desc.typeName === ANY) return this.#readAny(bytes, depth);
+    if (type.desc.typeName === ANY) return this.#readAny(new BinaryReader(bytes), bytes.length, depth);
     const json = this.#readFields(type, new BinaryReader(bytes), bytes.length, depth, new PlainObject<JsonValue>());
     return type.customJson ? type.customJson(json) : json;
   }
@@ -163,13 +163,10 @@ export class JsonDecoder {
   #readChild({ desc }: FieldEntry, type: TypeEntry, reader: BinaryReader, depth: number, known?: JsonValue): JsonValue {
     const isAny = type.desc.typeName === ANY;
     if (known !== undefined && (isAny || type.customJson)) throw new Error(`${desc.name} has several parts of a ${type.desc.typeName}`);
-    if (isAny) return this.#readAny(reader.bytes(), depth + 1);
+    const end = 'delimitedEncoding' in desc && desc.delimitedEncoding ? reader.len : reader.uint32() + reader.pos;
+    if (isAny) return this.#readAny(reader, end, depth + 1);
     const json = (known as JsonObject | undefined) ?? new PlainObject<JsonValue>();
-    if ('delimitedEncoding' in desc && desc.delimitedEncoding) this.#readFields(type, reader, reader.len, depth + 1, json, json === known);
-    else {
-      const length = reader.uint32();
-      this.#readFields(type, reader, reader.pos + length, depth + 1, json, json === known);
-    }
+    this.#readFields(type, reader, end, depth + 1, json, json === known);
     return type.customJson ? type.customJson(json) : json;
   }
 
@@ -195,12 +192,12 @@ export class JsonDecoder {
     entries[String(key ?? zeroOfScalar(desc.mapKey))] = value;
   }
 
-  #readAny(bytes: Uint8Array, depth: number): JsonValue {
-    const reader = new BinaryReader(bytes);
+  #readAny(reader: BinaryReader, end: number, depth: number): JsonValue {
     let url = '';
     let content: Uint8Array = EMPTY_BYTES;
-    while (reader.pos < reader.len) {
+    while (reader.pos < end) {
       const [number, wireType] = reader.tag();
+      if (wireType === WireType.EndGroup) break;
       if (number === 1) url = reader.string();
       else if (number === 2) content = reader.bytes();
       else reader.skip(wireType, number, MAX_MESSAGE_DEPTH - depth);

@@ -1,7 +1,6 @@
 // Numbers by the grammar of JSON. `Number` and `BigInt` accept more, such as "0x10" and " ", and `Number` rounds.
-import { NumberText } from './exact-json.ts';
+import { JSON_NUMBER, NumberText } from '../../common/number-text.ts';
 
-const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 const SHORT_INTEGER = /^-?[1-9]\d{0,19}$/;
 
 /** Maximum length of an integer as text. BigInt would take 0.3 s for a million digits. */
@@ -19,7 +18,7 @@ interface Decimal {
 }
 
 function decimalOf(text: string): Decimal | undefined {
-  const [, sign, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? [];
+  const [, sign, whole, fraction = '', exponent = '0'] = JSON_NUMBER.exec(text) ?? [];
   if (sign === undefined) return undefined;
   const all = whole + fraction;
   let [start, end] = [0, all.length];
@@ -48,7 +47,7 @@ export function readInteger(json: unknown): bigint | undefined {
 
 /** Undefined if the value is not a number, or is too large. */
 export function readDouble(json: unknown): number | undefined {
-  const number = json instanceof NumberText || (typeof json === 'string' && NUMBER.test(json)) ? Number(String(json)) : json;
+  const number = json instanceof NumberText || (typeof json === 'string' && JSON_NUMBER.test(json)) ? Number(String(json)) : json;
   return Number.isFinite(number) ? (number as number) : undefined;
 }
 

@@ -1,6 +1,6 @@
 import { type BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { NumberText } from '../../common/number-text.ts';
 import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
-import { NumberText } from './exact-json.ts';
 import { expected, FieldError, formatKey, HIDDEN_KEY, truncate, withPath } from './field-error.ts';
 import { readDouble } from './json-numbers.ts';
 

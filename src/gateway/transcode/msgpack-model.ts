@@ -1,8 +1,9 @@
 import { type DescField, type DescMessage, type JsonObject, type JsonValue, type Registry, ScalarType } from '@bufbuild/protobuf';
 import { hasCustomJsonRepresentation } from '@bufbuild/protobuf/wkt';
 import { entriesOf } from '../../common/entries-of.ts';
+import { NumberText } from '../../common/number-text.ts';
 import { ByName } from './by-name.ts';
-import { NumberText, numberTextOf } from './exact-json.ts';
+import { numberTextOf } from './exact-json.ts';
 import { unsupported } from './field-error.ts';
 import { isMap, type MsgpackObject, type MsgpackValue, numberOf, timestampOf } from './msgpack.ts';
 import { PlainObject } from './plain-object.ts';
@@ -23,10 +24,12 @@ type JsonTree = unknown;
 export class MsgpackModel {
   readonly #registry: Registry;
   readonly #ignoreCase: boolean;
+  readonly #repliesHaveProtoNames: boolean;
   readonly #fields = new Map<DescMessage, ByName<DescField>>();
 
   /** @param ignoreCase accept field names that differ in upper and lower case */
-  constructor(registry: Registry, ignoreCase: boolean) {
+  constructor(registry: Registry, ignoreCase: boolean, repliesHaveProtoNames = false) {
+    this.#repliesHaveProtoNames = repliesHaveProtoNames;
     this.#registry = registry;
     this.#ignoreCase = ignoreCase;
   }
@@ -98,7 +101,9 @@ export class MsgpackModel {
   }
 
   #fieldFromJson(type: DescMessage, key: string, value: JsonValue): MsgpackValue {
-    const field = this.#fieldsOf(type).get(key);
+    let field = this.#fieldsOf(type).get(key);
+    // A proto name can be the JSON name of another field.
+    if (this.#repliesHaveProtoNames && field?.name !== key) field = type.fields.find(({ name }) => name === key);
     if (!field) return untypedFromJson(value);
     switch (field.fieldKind) {
       case 'list':

@@ -1,9 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { addExtension, Packr } from 'msgpackr';
 import { ProtogateError } from '../../common/errors.ts';
+import type { NumberText } from '../../common/number-text.ts';
 import { MAX_MESSAGE_DEPTH } from '../../member/wire/index.ts';
 import { NO_COMPRESSION } from '../api/unreadable-body.ts';
-import { type NumberText, numberTextOf } from './exact-json.ts';
+import { numberTextOf } from './exact-json.ts';
 import { isTimestampInRange } from './json-well-known.ts';
 import { PlainObject } from './plain-object.ts';
 

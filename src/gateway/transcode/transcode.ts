@@ -151,7 +151,7 @@ export class Transcoder {
       schemas,
       checker: new ProtobufChecker('peer', registry),
       encoder: new JsonEncoder(registry, { ignoreUnknownFields: this.#ignoreUnknownFields, ignoreCase: this.ignoreCase }),
-      msgpackModel: new MsgpackModel(registry, this.ignoreCase),
+      msgpackModel: new MsgpackModel(registry, this.ignoreCase, this.#answers?.fieldNames === 'proto'),
       decoder: new JsonDecoder(registry, this.#answers),
     };
   }

@@ -1,4 +1,5 @@
 import { createRegistry, type DescFile, type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ProtobufChecker } from './protobuf-check.ts';
 
 const checkers = new WeakMap<DescFile, ProtobufChecker>();
@@ -33,6 +34,16 @@ export function checkMessage(schema: DescMessage, bytes: Uint8Array): void {
 export function decodeMessage<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
   checkMessage(schema, bytes);
   return fromBinary(schema, bytes);
+}
+
+/**
+ * Decodes a descriptor set. protoc copies comments and options in any encoding, so their invalid bytes become U+FFFD.
+ *
+ * @throws ProtogateError WIRE_MALFORMED with the field
+ */
+export function decodeDescriptorSet(bytes: Uint8Array): FileDescriptorSet {
+  new ProtobufChecker('peer').check(FileDescriptorSetSchema, bytes);
+  return fromBinary(FileDescriptorSetSchema, bytes);
 }
 
 /**

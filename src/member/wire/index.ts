@@ -11,7 +11,7 @@ export {
   type WireTarget,
 } from './batch.ts';
 export { type EncodedFrame, encodeBatch, OutgoingEnvelope } from './batch-writer.ts';
-export { checkMessage, decodeFramework, decodeMessage } from './decode-message.ts';
+export { checkMessage, decodeDescriptorSet, decodeFramework, decodeMessage } from './decode-message.ts';
 export type { WireForm } from './form.ts';
 export {
   type ConnectRequest,

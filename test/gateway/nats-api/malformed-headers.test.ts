@@ -176,6 +176,26 @@ for (const ordered of [false, true]) {
       }
       raw.close();
     });
+
+    it('a header for the actor must be UTF-8, and a dead letter keeps its bytes', async () => {
+      const raw = await RawClient.connect(rig.server.url);
+      const latin1 = (name: string) => Buffer.from(head(`${name}: Müller`), 'latin1');
+      const refused = [latin1('X-Name'), latin1('Nats-Msg-Id')];
+      for (const block of refused) raw.publish('orders.a', '', block, 'refused');
+      raw.publish('orders.a', '', latin1('Name'), 'unused');
+      raw.publish('orders.b', '', head('X-Name: \ufffd'), 'valid');
+      const clusters = new StreamClient();
+      const { ingestion, connection } = await rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ' });
+      await eventually(() => assert.deepEqual([clusters.textsOf('a'), clusters.textsOf('b')], [['unused'], ['valid']]));
+      await eventually(() => assert.equal(ingestion.counts().deadLettered, refused.length));
+      const kept: string[] = [];
+      for (const seq of [1, 2]) {
+        kept.push((await rig.manager.streams.getMessage('ORDERS_DLQ', { seq })).header.get('Dead-Letter-Raw-Headers'));
+        await assert.rejects(rig.deadLetters(connection).replay('ORDERS_DLQ', seq), /cannot be replayed/);
+      }
+      assert.deepEqual(kept.sort(), refused.map((block) => block.toString('base64')).sort());
+      raw.close();
+    });
   });
 }
 

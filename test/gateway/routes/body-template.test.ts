@@ -7,7 +7,9 @@ import { headers as createHeaders } from 'nats';
 import { noHeaders } from '../../../src/gateway/api/call-headers.ts';
 import type { AnyCall, ContentType, GrainCall } from '../../../src/gateway/api/cluster-client.ts';
 import { findSchemaProblems } from '../../../src/gateway/checks/route-schemas.ts';
+import { readDocument } from '../../../src/gateway/config/document.ts';
 import type { RouteConfig } from '../../../src/gateway/config/index.ts';
+import { decodeHeaders } from '../../../src/gateway/nats/client/header-decoder.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
@@ -199,6 +201,31 @@ describe('a body template', () => {
     ];
     for (const route of routes) assert.deepEqual(built({ name: '$json.customer.name' }, { payload, route }), { name: 'Ann' });
     assert.equal((callOf({}, { payload, route: routes[2] as RouteConfig }) as { identity: string }).identity, 'Ann');
+  });
+
+  it('keeps the digits of a constant in the file, or refuses it', () => {
+    const read = (body: string) => readDocument('f', `routes: [{ body: ${body} }]`, {});
+    const bodyOf = (body: string) => (read(body).tree as { routes: { body: unknown }[] }).routes[0]?.body;
+    const problemsOf = (body: unknown) => [...findSchemaProblems({ kind: 'K', type: 'shop.Order', body }, schemas, false)];
+    for (const id of ['7', '1.10', '12e3', '-0', '1e400', '9007199254740992', '123456789012345678901234'])
+      assert.deepEqual(order(bodyOf(`{ id: ${id} }`)), { id });
+    const numbers = bodyOf('{ lines: [{ total: 9007199254740993, qty: 2.0 }], free: { 007: 1e18 } }');
+    assert.deepEqual(order(numbers), { lines: [{ total: '9007199254740993', qty: 2 }], free: { '007': 1e18 } });
+    assert.deepEqual(problemsOf(numbers), []);
+    assert.match(problemsOf(bodyOf('{ rating: 1.00000000000000001 }'))[0]?.message ?? '', /^rating: expected int32/);
+    for (const id of ['01234', '0x1F', '+1', '.inf'])
+      assert.match(read(`{ id: ${id} }`).problems[0]?.message ?? '', /put it in quotes/, id);
+  });
+
+  it('refuses a wildcard or a header that is not UTF-8, if it refers to it', () => {
+    const headers = () => decodeHeaders(Buffer.from('NATS/1.0\r\nName: Müller\r\nCity: Bern\r\n\r\n', 'latin1'));
+    const fill = (id: string) =>
+      compileRoute({ subject: '*', topic: 't', type: 'a.B', body: { id } }).callOf(
+        { subject: 'M\ufffdller', data: new Uint8Array(0), headers: headers() },
+        noHeaders('application/json'),
+      );
+    for (const id of ['$1', 'a $1', '$header.Name']) assert.throws(() => fill(id), { code: 'BAD_REQUEST', message: /not valid UTF-8/ }, id);
+    assert.equal(String(fill('$header.City').body), '{"id":"Bern"}');
   });
 
   it('is compared with the message type', () => {

@@ -126,6 +126,13 @@ describe('schemas', () => {
     }
   });
 
+  it('reads a descriptor set with a comment in Latin-1', () => {
+    const file = { name: 'l.proto', messageType: [{ name: 'M' }], sourceCodeInfo: { location: [{ leadingComments: 'Gr??e' }] } };
+    const set = Buffer.from(toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: [file] })));
+    set.write('üß', set.indexOf('??'), 'latin1');
+    assert.ok(load({ 'l.binpb': set }).message('M'));
+  });
+
   it('finds the service of a kind by its full or short name', () => {
     const schemas = load({
       'a.proto': 'syntax="proto3"; package a; message M {} service Hello { rpc Two(M) returns (M); rpc One(M) returns (M); }',

@@ -3,6 +3,9 @@ import { describe, it } from 'node:test';
 import { Packr } from 'msgpackr';
 import { BodyTemplate } from '../../../src/gateway/routes/body-template.ts';
 import { readPayload } from '../../../src/gateway/routes/payload.ts';
+import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
+import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
+import { builtByBuf, withFolder } from '../schemas/shop.ts';
 import { EVERYTHING, transcoder, VECTORS } from './values.ts';
 
 const JSON_TYPE = 'application/json';
@@ -67,8 +70,34 @@ describe("values are read as in Google's Go library", () => {
     );
   });
 
-  it('a route refuses a constant that the parser of YAML has changed', () => {
+  it('a route refuses a constant from code that may be rounded', () => {
     for (const number of [2 ** 53, -(2 ** 63), Number.POSITIVE_INFINITY, Number.NaN])
       assert.throws(() => BodyTemplate.parse({ a: [number] }), { code: 'CONFIG_INVALID', message: /^a\[0\]: .*in quotes/ });
+  });
+});
+
+describe('unusual fields', () => {
+  const proto = `edition = "2023"; import "google/protobuf/any.proto";
+    message M {
+      string old_name = 1 [json_name = "name"]; bytes name = 2 [json_name = "newName"];
+      google.protobuf.Any any = 3 [features.message_encoding = DELIMITED]; string after = 4;
+    }`;
+  const current = withFolder({ 'm.binpb': builtByBuf({ 'm.proto': proto }) }, (folder) => Schemas.load([folder]));
+  const odd = new Transcoder({ current });
+  const encode = (text: string) => Buffer.from(odd.toProtobuf('M', JSON_TYPE, Buffer.from(text)));
+
+  it('a JSON name is preferred to the proto name of another field, except in replies with proto names', () => {
+    assert.equal(encode('{"name":"eA=="}').toString(), '\x0a\x04eA==');
+    const reply = new Transcoder({ current }, { answers: { fieldNames: 'proto' } }).fromProtobuf(
+      'M',
+      MSGPACK,
+      encode('{"newName":"eA=="}'),
+    );
+    assert.deepEqual(packr.unpack(Buffer.from(reply)), { name: Buffer.from('x') });
+  });
+
+  it('an Any can have delimited encoding', () => {
+    const text = '{"any":{"after":"a","@type":"x/M"},"after":"b"}';
+    assert.equal(Buffer.from(odd.fromProtobuf('M', JSON_TYPE, encode(text))).toString(), text);
   });
 });

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { type Msg, type MsgHdrs, MsgHdrsImpl, type NatsConnection as NatsSocket } from 'nats';
 // Internal modules of the library. Its version is pinned.
 import type { StoredMsgImpl } from 'nats/lib/jetstream/jsmstream_api.js';
@@ -109,11 +110,23 @@ export function decodeHeaders(bytes: Uint8Array): MsgHdrsImpl {
     setProblem(headers, problem);
     break;
   }
-  if (headers[PROBLEM] !== undefined) headers[RAW] = bytes;
+  if (headers[PROBLEM] !== undefined || (text.includes('\uFFFD') && !isUtf8(bytes))) headers[RAW] = bytes;
   return headers;
 }
 
-/** The received bytes of headers that have a `headerProblem`. Empty for other headers. */
+/**
+ * Checks a value of these headers before the gateway uses it or passes it on. Other headers can have any encoding.
+ *
+ * @throws ProtogateError BAD_REQUEST if it is not UTF-8. The headers then have a `headerProblem`, so their dead letter cannot be replayed
+ */
+export function checkHeaderValue(headers: Headers | undefined, name: string, value: string | undefined): void {
+  const checked = headers as CheckedHeaders | undefined;
+  if (checked?.[RAW] === undefined || !value?.includes('\uFFFD')) return;
+  setProblem(checked, `the value of ${quote(name)} is not valid UTF-8`);
+  throw new ProtogateError('BAD_REQUEST', checked[PROBLEM] as string);
+}
+
+/** The received bytes of headers that have a `headerProblem` or are not UTF-8. Empty for other headers. */
 export function rawHeadersOf(headers: Headers | undefined): Uint8Array {
   return (headers as CheckedHeaders | undefined)?.[RAW] ?? new Uint8Array(0);
 }
