@@ -36,11 +36,12 @@ function addLs(dlq: Command, context: CliContext): void {
     .argument('[stream]', 'dead-letter stream')
     .option('--after <sequence>', 'start after this message', wholeNumber)
     .option('--limit <count>', 'maximum number of messages', wholeNumber, PAGE)
+    .option('--reason <text>', 'only messages with this error code, or with this text in their reason')
     .addOption(wideOption())
     .addHelpText('after', '\nExamples:\n  $ protogate dlq ls\n  $ protogate dlq ls ORDERS_DLQ --json')
     .action(async (stream: string | undefined, options: DlqOptions) => {
       const gateway = await clientOf(options, context);
-      const listed = stream === undefined ? await gateway.streams() : await gateway.list(stream, options.after ?? 0, options.limit!);
+      const listed = stream === undefined ? await gateway.streams() : await firstLetters(gateway, stream, options);
       if (options.json) writeJson(context.stdout, listed);
       else if (stream === undefined) context.stdout.write(streamTable(listed as readonly DeadLetterStream[], options, context));
       else context.stdout.write(letterTable(listed as readonly DeadLetterSummary[], options, context));
@@ -118,6 +119,8 @@ function withDlqOptions(command: Command): Command {
   return withClientOptions(command).addOption(timeoutOption('maximum wait for each response of the gateway').default(10_000, '10s'));
 }
 
+type Client = Awaited<ReturnType<typeof clientOf>>;
+
 /** A client for `/v1/dlq` of the HTTP API. */
 async function clientOf(options: DlqOptions, context: CliContext) {
   const address = await gatewayOf(options, context);
@@ -140,20 +143,25 @@ async function clientOf(options: DlqOptions, context: CliContext) {
  * Returns the given dead letters. With --all or --reason, returns the dead letters that exist now. If a replayed message fails again, its new dead
  * letter has a higher number and is not included.
  */
-async function* chosen(
-  gateway: Awaited<ReturnType<typeof clientOf>>,
-  stream: string,
-  sequences: readonly number[],
-  options: DlqOptions,
-): AsyncIterable<number> {
+async function* chosen(gateway: Client, stream: string, sequences: readonly number[], options: DlqOptions): AsyncIterable<number> {
   checkChoice(sequences, options);
   yield* sequences;
-  if (sequences.length > 0) return;
+  if (sequences.length === 0) for await (const { sequence } of currentLetters(gateway, stream, options)) yield sequence;
+}
+
+async function firstLetters(gateway: Client, stream: string, options: DlqOptions): Promise<readonly DeadLetterSummary[]> {
+  if (options.reason === undefined) return gateway.list(stream, options.after ?? 0, options.limit!);
+  const letters: DeadLetterSummary[] = [];
+  for await (const letter of currentLetters(gateway, stream, options)) if (letters.push(letter) >= options.limit!) break;
+  return letters;
+}
+
+async function* currentLetters(gateway: Client, stream: string, options: DlqOptions): AsyncIterable<DeadLetterSummary> {
   const last = (await gateway.streams()).find((known) => known.stream === stream)?.lastSequence ?? 0;
-  for (let after = 0; ; ) {
+  for (let after = options.after ?? 0; ; ) {
     const page = await gateway.list(stream, after, PAGE);
     const due = page.filter(({ sequence }) => sequence <= last);
-    for (const letter of due) if (hasReason(letter, options.reason)) yield letter.sequence;
+    yield* due.filter((letter) => hasReason(letter, options.reason));
     if (due.length < PAGE) return;
     after = due.at(-1)!.sequence;
   }
@@ -161,7 +169,7 @@ async function* chosen(
 
 /** A code selects only by code, because the text of another error can contain it. */
 function hasReason({ code, reason }: DeadLetterSummary, text = ''): boolean {
-  return isApiErrorCode(text) ? code === text : reason.includes(text);
+  return isApiErrorCode(text.toUpperCase()) ? code === text.toUpperCase() : reason.includes(text);
 }
 
 function checkChoice(sequences: readonly number[], { all, reason }: DlqOptions): void {
@@ -181,14 +189,14 @@ function streamTable(streams: readonly DeadLetterStream[], options: DlqOptions, 
 
 function letterTable(letters: readonly DeadLetterSummary[], options: DlqOptions, context: CliContext): string {
   if (!isWide(context, options)) {
-    const rows = letters.map(({ sequence, code, subject, reason }) => [String(sequence), code, subject, reason]);
-    return tableFor(context, options, ['SEQUENCE', 'CODE', 'SUBJECT', 'REASON'], rows);
+    const rows = letters.map(({ sequence, code, outcome, subject, reason }) => [String(sequence), code, outcome, subject, reason]);
+    return tableFor(context, options, ['SEQUENCE', 'CODE', 'OUTCOME', 'SUBJECT', 'REASON'], rows);
   }
-  const rows = letters.map(({ sequence, time, code, attempts, subject, id, reason }) => [
-    ...[String(sequence), time, code, String(attempts), subject, id],
+  const rows = letters.map(({ sequence, time, code, outcome, attempts, subject, id, reason }) => [
+    ...[String(sequence), time, code, outcome, String(attempts), subject, id],
     reason,
   ]);
-  return tableFor(context, options, ['SEQUENCE', 'TIME', 'CODE', 'ATTEMPTS', 'SUBJECT', 'ID', 'REASON'], rows);
+  return tableFor(context, options, ['SEQUENCE', 'TIME', 'CODE', 'OUTCOME', 'ATTEMPTS', 'SUBJECT', 'ID', 'REASON'], rows);
 }
 
 function describe({ headers, body, bytes: _bytes, ...facts }: DeadLetter): string {

@@ -11,7 +11,14 @@ import { type Bucket, findOrCreateBucket } from './client/bucket.ts';
 import { NatsConnection } from './client/connection.ts';
 import { isDeleted } from './client/delete-marker.ts';
 import type { NatsTarget } from './client/dial-options.ts';
-import { jetstreamErrorCode, MESSAGE_TOO_LARGE, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from './client/errors.ts';
+import {
+  jetstreamErrorCode,
+  MESSAGE_TOO_LARGE,
+  natsErrorCode,
+  STREAM_NOT_FOUND,
+  toNatsError,
+  WRONG_LAST_SEQUENCE,
+} from './client/errors.ts';
 
 /** The NATS servers, or a connection that others use too. The store does not close that one. */
 export type NatsStoreOptions = BucketOptions & (NatsTarget | { readonly connection: NatsConnection });
@@ -50,7 +57,7 @@ const MAX_LOADING_BYTES = 24 * 1024 ** 2;
 const REPLY_FACTOR = 1.4;
 const MAX_LOADS = 256;
 /** "wrong last sequence", and the error of later servers for a replicated bucket while another save is in progress. */
-const WRONG_SEQUENCE = new Set([10071, 10164]);
+const WRONG_SEQUENCE = new Set([WRONG_LAST_SEQUENCE, 10164]);
 /** "stream name already in use with a different configuration", "subjects overlap with an existing stream". */
 const CREATED_CONCURRENTLY = new Set([10058, 10065]);
 

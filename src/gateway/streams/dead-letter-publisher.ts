@@ -80,6 +80,17 @@ export class DeadLetterPublisher {
     }
   }
 
+  /** See `DeadLetterQueue.beginAttempt`. */
+  async beginAttempt(message: StreamMessage): Promise<boolean> {
+    const { deadLetter, durable } = this.#options;
+    return deadLetter === 'drop' || deadLetter.queue.beginAttempt(deadLetter.stream, message, durable);
+  }
+
+  async endAttempt(message: StreamMessage): Promise<void> {
+    const { deadLetter, durable } = this.#options;
+    if (deadLetter !== 'drop') await deadLetter.queue.endAttempt(deadLetter.stream, message, durable);
+  }
+
   /** Ends all retries. */
   stop(): void {
     this.#stop.abort();

@@ -1,3 +1,4 @@
+import { createHash, randomUUID } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
 import { tableText } from '../../common/excerpt.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -5,12 +6,14 @@ import { TaskQueue } from '../../common/task-queue.ts';
 import type { Correction, DeadLetter, DeadLetterStream, DeadLetterSummary, DeadLetters } from '../api/dead-letters.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import {
+  ID_IN_PROCESS,
   jetstreamErrorCode,
   MESSAGE_NOT_FOUND,
   MESSAGE_TOO_LARGE,
   natsErrorCode,
   STREAM_NOT_FOUND,
   toNatsError,
+  WRONG_LAST_SEQUENCE,
 } from '../nats/client/errors.ts';
 import { readStoredMessage } from '../nats/client/header-decoder.ts';
 import {
@@ -29,6 +32,7 @@ import {
   deadLetterId,
   type Failure,
   isReplayable,
+  NATS_ID,
   originalHeaders,
   readDeadLetter,
   replayHeaders,
@@ -113,7 +117,7 @@ export class DeadLetterQueue implements DeadLetters {
     const source = message.info.stream;
     const subject = subjectOf(stream, source);
     const msgID = deadLetterId(message, durable);
-    const publish = (body: Uint8Array, headers: Headers) => this.#publish(stream, subject, body, { headers, msgID });
+    const publish = (body: Uint8Array, headers: Headers) => this.#storeOnce(stream, subject, body, headers, msgID);
     // The library adds to the headers that it sends.
     const letterHeaders = () => deadLetterHeaders(message, durable, failure);
     try {
@@ -139,6 +143,23 @@ export class DeadLetterQueue implements DeadLetters {
     }
   }
 
+  /**
+   * Records that an attempt for a message begins. Resolves with false if an earlier record exists: that attempt never ended. Never rejects,
+   * because good messages must not depend on this stream.
+   */
+  beginAttempt(stream: string, message: StreamMessage, durable: string): Promise<boolean> {
+    const subject = `${subjectOf(stream, message.info.stream)}.${attemptIdOf(message, durable)}`;
+    return this.#publish(stream, subject, new Uint8Array(0), { expect: { streamName: stream, lastSubjectSequence: 0 } }).then(
+      () => true,
+      (thrown) => jetstreamErrorCode(thrown) !== WRONG_LAST_SEQUENCE,
+    );
+  }
+
+  /** Removes the record of `beginAttempt`. Never rejects. */
+  endAttempt(stream: string, message: StreamMessage, durable: string): Promise<void> {
+    return this.#deleteParts(stream, attemptIdOf(message, durable));
+  }
+
   streams(): Promise<readonly DeadLetterStream[]> {
     return Promise.all([...this.#options.streams.keys()].map((stream) => this.#describe(stream)));
   }
@@ -147,7 +168,7 @@ export class DeadLetterQueue implements DeadLetters {
   async messageOf(stream: string, sequence: number): Promise<{ readonly letter: DeadLetterSummary; readonly message: Message }> {
     const stored = await this.#get(stream, sequence);
     const letter = readDeadLetter({ ...stored, data: new Uint8Array(0) });
-    return { letter, message: { subject: letter.subject, data: stored.data, headers: replayHeaders(stored, stream, false) } };
+    return { letter, message: { subject: letter.subject, data: stored.data, headers: replayHeaders(stored, false) } };
   }
 
   async list(stream: string, after: number, limit: number, signal?: AbortSignal): Promise<readonly DeadLetterSummary[]> {
@@ -192,19 +213,22 @@ export class DeadLetterQueue implements DeadLetters {
     const target = await this.#targetOf(source, subject);
     const publish = (headers: Headers, more: Partial<StreamPublishOptions> = {}) =>
       this.#request(() => this.#publish(target, subject, correction?.body ?? stored.data, { headers, ...more }));
-    const headersOf = (newId: boolean) => replayHeaders(stored, stream, newId, correction);
-    try {
+    const headersOf = (newId: boolean) => replayHeaders(stored, newId, correction);
+    const publishAgain = async (): Promise<PublishAck> => {
       // The message goes to a stream that `source` copies. When `source` copies it, the server silently drops duplicates, and messages whose
       // headers expect another stream. So send a new id and no expected stream.
-      if (target !== source) await publish(headersOf(true), { expect: {} });
+      if (target !== source) return publish(headersOf(true), { expect: {} });
       // If the message still has its original id, the server drops it within the duplicate window of the stream. Then publish it again with
       // a new id.
-      else if ((await publish(headersOf(false))).duplicate) await publish(headersOf(true));
-    } catch (thrown) {
+      const first = await publish(headersOf(false)).catch(ifIdInProcess);
+      return first?.duplicate === false ? first : publish(headersOf(true));
+    };
+    const { duplicate } = await publishAgain().catch((thrown) => {
       if (!isTooLarge(thrown) || correction !== undefined || target !== source) throw thrown;
       // The message has fitted once, without the headers of a replay.
-      if ((await publish(originalHeaders(stored), { expect: {} })).duplicate) throw droppedAsDuplicate(sequence, target);
-    }
+      return publish(originalHeaders(stored), { expect: {} });
+    });
+    if (duplicate) throw droppedAsDuplicate(sequence, target);
     // Returns false when another client replayed the message at the same time. That is not an error.
     await this.#delete(stream, stored);
   }
@@ -277,6 +301,19 @@ export class DeadLetterQueue implements DeadLetters {
       { stream, storage: config.storage, replicas: config.num_replicas },
       `created the dead-letter stream ${stream}`,
     );
+  }
+
+  /**
+   * `duplicate` does not prove that a letter is stored. A replicated stream also remembers the id of a message that it has refused (2.10 and
+   * 2.11), and each stream remembers the ids of removed messages.
+   */
+  async #storeOnce(stream: string, subject: string, body: Uint8Array, headers: Headers, msgID: string): Promise<PublishAck> {
+    const first = await this.#publish(stream, subject, body, { headers, msgID }).catch(ifIdInProcess);
+    if (first?.duplicate === false) return first;
+    if (first !== undefined && first.seq > 0 && (await this.#find(stream, first.seq))?.header.get(NATS_ID) === msgID) return first;
+    const second = await this.#publish(stream, subject, body, { headers, msgID: randomUUID() });
+    if (!second.duplicate) return second;
+    throw new ProtogateError('UNREACHABLE', `the stream ${stream} has dropped a dead letter as a duplicate`);
   }
 
   /** Checks that the stream itself replied. If the stream no longer accepts the subject, another service may reply, and the message would be lost. */
@@ -398,6 +435,15 @@ function notAccepted(stream: string, subject: string, cause?: unknown): Protogat
 /** True when no stream accepts the subject. */
 function hasNoStream(thrown: unknown): boolean {
   return thrown instanceof ProtogateError && natsErrorCode(thrown.cause) === 'NO_RESPONDERS';
+}
+
+/** The last token of the subject of a record. Such subjects are not listed, like those of parts. */
+function attemptIdOf(message: StreamMessage, durable: string): string {
+  return `attempt-${createHash('sha256').update(deadLetterId(message, durable)).digest('base64url')}`;
+}
+
+function ifIdInProcess(thrown: unknown): undefined {
+  if (jetstreamErrorCode(thrown) !== ID_IN_PROCESS) throw thrown;
 }
 
 function droppedAsDuplicate(sequence: number, stream: string): ProtogateError {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
 import type { Correction, DeadLetter } from '../api/dead-letters.ts';
@@ -8,14 +9,14 @@ import { printable } from '../nats/printable.ts';
 
 /** Header of a replayed message: the id that the message had before the replay. */
 export const MESSAGE_ID = 'Grain-Message-Id';
-const NATS_ID = 'Nats-Msg-Id';
+export const NATS_ID = 'Nats-Msg-Id';
 const PREFIX = 'Dead-Letter-';
 /** Why the original headers are missing. */
 const UNREAD = `${PREFIX}Unread-Headers`;
 /** The size of a body that is stored in parts. */
 export const BYTES = `${PREFIX}Bytes`;
-/** Maximum length of a text in a summary, in characters. */
-const MAX_SUMMARY_TEXT = 100;
+/** Maximum size of a text in a summary. */
+const MAX_SUMMARY_BYTES = 100;
 
 /**
  * Returns the message id that the grain gets. It is the same for every delivery. A replayed message keeps its first id. Other messages have the id
@@ -76,7 +77,8 @@ export function deadLetterId({ info }: StreamMessage, durable: string): string {
 /** Returns the headers that a list shows, with short values. */
 export function summaryHeaders(headers: Headers): (readonly [name: string, value: string])[] {
   const names = ['Stream', 'Durable', 'Sequence', 'Subject', 'Id', 'Code', 'Reason', 'Outcome', 'Attempts', 'Time'];
-  return names.map((name) => [`${PREFIX}${name}`, excerpt(headers.get(`${PREFIX}${name}`), MAX_SUMMARY_TEXT)]);
+  const shorten = (text: string) => excerpt(text, new TextEncoder().encodeInto(text, new Uint8Array(MAX_SUMMARY_BYTES)).read);
+  return names.map((name) => [`${PREFIX}${name}`, shorten(headers.get(`${PREFIX}${name}`))]);
 }
 
 export function readDeadLetter({ seq, time, header, data }: StoredMessage): DeadLetter {
@@ -112,12 +114,7 @@ export function isReplayable({ header }: StoredMessage): boolean {
  * Returns the headers of the replayed message. If `newId` is true, the message gets a new `Nats-Msg-Id`: with the original one, the server
  * would drop the message as a duplicate.
  */
-export function replayHeaders(
-  { header, seq, time }: StoredMessage,
-  deadLetterStream: string,
-  newId: boolean,
-  correction?: Correction,
-): Headers {
+export function replayHeaders({ header }: StoredMessage, newId: boolean, correction?: Correction): Headers {
   const headers = createHeaders();
   for (const [name, values] of header ?? []) {
     if (name.startsWith(PREFIX) || isNatsHeader(name) || (correction && /^content-/i.test(name))) continue;
@@ -127,8 +124,7 @@ export function replayHeaders(
   const original = header?.get(`${PREFIX}${NATS_ID}`) ?? '';
   // Use `Dead-Letter-Id` only if both other ids are missing, because it can contain a truncated id.
   headers.set(MESSAGE_ID, header?.get(MESSAGE_ID) || original || header?.get(`${PREFIX}Id`) || '');
-  // With the time, because a recreated dead-letter stream has the same sequences.
-  if (newId) headers.set(NATS_ID, `${original}@${deadLetterStream}:${seq}@${time.getTime()}`);
+  if (newId) headers.set(NATS_ID, randomUUID());
   else if (original !== '') headers.set(NATS_ID, original);
   return headers;
 }

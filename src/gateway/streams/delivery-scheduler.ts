@@ -18,6 +18,8 @@ export interface Delivery {
   failedMs: number | undefined;
   /** Whether an earlier attempt may have reached the actor. */
   mayBeApplied: boolean;
+  /** The dead-letter stream has a record that an attempt is in progress. */
+  isRecorded: boolean;
   /** True after the message was given to the scheduler. */
   isScheduled: boolean;
   /** The call is in progress, or the message is being dead-lettered. */

@@ -38,5 +38,7 @@ export function* limitLossesOf(config: StreamConfig): Iterable<string> {
   const isLimited = [config.max_msgs, config.max_bytes, config.max_msgs_per_subject].some((limit) => limit > 0);
   if (isLimited && config.discard === 'old') {
     yield 'a full stream drops its oldest messages, even if they were not handled (discard: old)';
+  } else if (config.max_msgs_per_subject > 0 && !config.discard_new_per_subject) {
+    yield 'a full subject drops its oldest messages, even if they were not handled (max_msgs_per_subject)';
   }
 }

@@ -51,25 +51,6 @@ export class ExtraAttempts {
     this.#loop ??= this.#run();
   }
 
-  /** Calls the actor of a dead letter now, and removes the letter if the actor confirms it. Never rejects. */
-  async attempt(sequence: number): Promise<void> {
-    const { deadLetter, stream, durable, call, logger } = this.#options;
-    if (deadLetter === 'drop') return;
-    try {
-      const { letter, message } = await deadLetter.queue.messageOf(deadLetter.stream, sequence);
-      // A recreated dead-letter stream has other letters with the same sequences.
-      if (letter.stream !== stream || letter.durable !== durable || !(await call(message, letter.streamSequence))) return;
-      await deadLetter.queue.remove(deadLetter.stream, sequence);
-      limited(logger, `extra attempt ${stream} ${durable}`)?.info(
-        { stream, sequence },
-        'removed a dead letter: its actor has confirmed it',
-      );
-    } catch (thrown) {
-      // For example, an operator has replayed it.
-      logger.debug({ stream, sequence, err: toError(thrown) }, 'the extra attempt for a dead letter has not completed');
-    }
-  }
-
   /** Resolves when the attempts in progress have ended. The other dead letters stay where they are. */
   async stop(): Promise<void> {
     this.#stop.abort();
@@ -84,9 +65,28 @@ export class ExtraAttempts {
         if (!clusters.hasConfirmed(names, sinceMs)) continue;
         this.#waiting.delete(kind);
         while (sequences.length > 0 && !signal.aborted)
-          await Promise.all(sequences.splice(0, BATCH_SIZE).map((each) => this.attempt(each)));
+          await Promise.all(sequences.splice(0, BATCH_SIZE).map((each) => this.#attempt(each)));
       }
     }
     this.#loop = undefined;
+  }
+
+  /** Calls the actor of a dead letter, and removes the letter if the actor confirms it. Never rejects. */
+  async #attempt(sequence: number): Promise<void> {
+    const { deadLetter, stream, durable, call, logger } = this.#options;
+    if (deadLetter === 'drop') return;
+    try {
+      const { letter, message } = await deadLetter.queue.messageOf(deadLetter.stream, sequence);
+      // A recreated dead-letter stream has other letters with the same sequences.
+      if (letter.stream !== stream || letter.durable !== durable || !(await call(message, letter.streamSequence))) return;
+      await deadLetter.queue.remove(deadLetter.stream, sequence);
+      limited(logger, `extra attempt ${stream} ${durable}`)?.info(
+        { stream, sequence },
+        'removed a dead letter: its actor has confirmed it',
+      );
+    } catch (thrown) {
+      const text = `the extra attempt for a dead letter has not completed: ${toError(thrown).message}`;
+      limited(logger, `extra attempt ${stream} ${durable}`, 'failed')?.info({ stream, sequence }, text);
+    }
   }
 }

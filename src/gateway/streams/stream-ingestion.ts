@@ -13,14 +13,14 @@ import { readMessageHeaders } from '../nats/call-headers.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
 import { isDeleteMarker } from '../nats/client/delete-marker.ts';
 import { checkHeaderValue } from '../nats/client/header-decoder.ts';
-import type { PublishAck, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
+import type { StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
 import type { Message } from '../nats/client/message.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { TurnBatcher } from '../nats/turn-batcher.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import { CallMetrics } from '../telemetry/call-metrics.ts';
 import { Acknowledger } from './acknowledger.ts';
-import { messageIdOf } from './dead-letter.ts';
+import { MESSAGE_ID, messageIdOf } from './dead-letter.ts';
 import { DeadLetterPublisher, type DeadLetterPublisherOptions } from './dead-letter-publisher.ts';
 import { type DeliveryInfo, deliveryInfoReader } from './delivery-info.ts';
 import { type Delivery, DeliveryScheduler } from './delivery-scheduler.ts';
@@ -75,6 +75,7 @@ const NEW_DELIVERY = {
   key: undefined,
   call: undefined,
   failedMs: undefined,
+  isRecorded: false,
   isScheduled: false,
   isActive: false,
   isStale: false,
@@ -99,8 +100,6 @@ const OUTAGE_RETRY_MS = 1000;
 const NAK_DELAY_MS = 500;
 /** Number of handled messages to remember. A killed server loses the latest acknowledgements and delivers their messages again. */
 const MAX_HANDLED = 10_000;
-/** Deliveries above `maxDeliver` that restarts of gateways can explain. A message with more deliveries may crash the gateway. */
-const SPARE_DELIVERIES = 2;
 /** The errors of a call without a reply. */
 const NO_REPLY: ReadonlySet<string> = new Set(['TIMEOUT', 'UNREACHABLE', 'SHED']);
 
@@ -261,7 +260,8 @@ export class StreamIngestion {
     // Ignore a second delivery of a message in flight. It happens when the ack wait was extended too late.
     if (this.#inFlight.has(sequence)) return;
     const attempts = this.#options.lease === undefined ? deliveryCount - 1 : 0;
-    const delivery = { message, sequence, attempts, mayBeApplied: deliveryCount > 1, ...NEW_DELIVERY };
+    const isReplayed = message.headers?.has(MESSAGE_ID) === true;
+    const delivery = { message, sequence, attempts, mayBeApplied: deliveryCount > 1 || isReplayed, ...NEW_DELIVERY };
     this.#inFlight.set(sequence, delivery);
     this.#unreleased.begin();
     if (this.#draining) this.#nak(delivery);
@@ -318,15 +318,16 @@ export class StreamIngestion {
   }
 
   #start(delivery: Delivery, call: AnyCall): void {
-    const { outages, maxDeliver, deadLetter } = this.#options;
-    const { message, skipReason, mayBeApplied } = delivery;
+    const { outages, maxDeliver } = this.#options;
+    const { message, skipReason, mayBeApplied, isRecorded } = delivery;
     if (skipReason !== undefined) return void this.#deadLetter(delivery, skipReason);
     delivery.isActive = true;
     const outage = outages.of(call);
-    const deliveries = mayBeApplied ? message.info.deliveryCount : 1;
+    // `info` is parsed for every read.
+    const mayCrash = mayBeApplied && !isRecorded && message.info.deliveryCount > maxDeliver;
     if (outage !== undefined) this.#afterCall(delivery, () => this.#wait(delivery, outage));
-    else if (deliveries <= maxDeliver + SPARE_DELIVERIES || deadLetter === 'drop') this.#attempt(delivery, call);
-    else this.#afterCall(delivery, () => this.#storeThenCall(delivery, deliveries));
+    else if (mayCrash) this.#afterCall(delivery, () => this.#record(delivery));
+    else this.#attempt(delivery, call);
   }
 
   #attempt(delivery: Delivery, call: AnyCall): void {
@@ -334,6 +335,7 @@ export class StreamIngestion {
     delivery.attempts++;
     const onReply = () => {
       this.#lastRepliedKey = delivery.key;
+      this.#options.outages.onConfirmed(call);
       this.#scheduler.onCallEnded(delivery);
       this.#complete(delivery, 'acked');
     };
@@ -385,7 +387,10 @@ export class StreamIngestion {
     if (canHelp && delivery.attempts < maxDeliver) return this.#retry(delivery, error, thrown);
     // In an ordered stream, an extra attempt could come after later messages of the actor.
     const isSilent = lease === undefined && 'kind' in call && NO_REPLY.has(error.code) && !clusters.hasConfirmed(call, startedMs);
-    await this.#deadLetter(delivery, error, ({ seq }) => (isSilent ? this.#extraAttempts.add(call, seq, failedMs) : undefined));
+    // The outcome in a letter cannot change when its extra attempt fails.
+    delivery.mayBeApplied ||= isSilent;
+    const sequence = await this.#deadLetter(delivery, error);
+    if (isSilent && sequence !== undefined) this.#extraAttempts.add(call, sequence, failedMs);
   }
 
   /** Keeps a message during an outage. */
@@ -416,29 +421,33 @@ export class StreamIngestion {
     }
   }
 
-  /** Never rejects. @param onStored runs before the next message of the actor starts */
-  async #deadLetter(delivery: Delivery, error: ApiError, onStored?: (letter: PublishAck) => void | Promise<void>): Promise<void> {
+  /** Resolves with the sequence of the dead letter, if it is new. Never rejects. */
+  async #deadLetter(delivery: Delivery, error: ApiError): Promise<number | undefined> {
     delivery.isActive = true;
     const { message, attempts, mayBeApplied } = delivery;
     const outcome = mayBeApplied ? 'unknown' : 'not-applied';
     const stored = await this.#deadLetters.publish(message, { error, outcome, attempts }, () => this.#canRetry(delivery));
-    if (stored === undefined) return this.#nak(delivery);
-    if (stored === 'dropped') return this.#complete(delivery, 'givenUp');
+    if (stored === undefined) return void this.#nak(delivery);
+    if (stored === 'dropped') return void this.#complete(delivery, 'givenUp');
     if (attempts > 0) this.#skipWaiting(delivery, error);
-    // A duplicate was stored by an earlier delivery.
-    if (!stored.duplicate) await onStored?.(stored);
     this.#complete(delivery, 'deadLettered');
+    return stored.duplicate ? undefined : stored.seq;
   }
 
   /**
-   * If a message crashes the gateway, no attempt has a result, and the server delivers it again after each restart. So it becomes a dead letter
-   * before its last attempt. After another crash, the dead-letter stream recognizes it as a duplicate.
+   * If a message crashes the gateway, the server delivers it again after each restart. But it also counts the deliveries that a gateway has
+   * returned when it drained. A record that outlives the process shows the difference.
    */
-  #storeThenCall(delivery: Delivery, deliveries: number): Promise<void> {
-    const text = `the message was delivered ${deliveries} times without a result, perhaps because it crashes the gateway`;
-    return this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError, ({ seq }) =>
-      this.#canRetry(delivery) ? this.#extraAttempts.attempt(seq) : undefined,
-    );
+  async #record(delivery: Delivery): Promise<void> {
+    const isFirst = await this.#deadLetters.beginAttempt(delivery.message);
+    delivery.isRecorded = true;
+    if (!isFirst) {
+      const text = `the message was delivered ${delivery.message.info.deliveryCount} times, and its last attempt never ended; it may crash the gateway`;
+      return void this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError);
+    }
+    delivery.isActive = false;
+    if (this.#canRetry(delivery)) this.#scheduler.retryAfter(delivery, 0);
+    else this.#nak(delivery);
   }
 
   /** Resolves with true if the actor has confirmed the message of a dead letter. */
@@ -480,6 +489,10 @@ export class StreamIngestion {
 
   /** Removes a message that is no longer in flight. The next message with the same key can start then. */
   #release(delivery: Delivery): void {
+    if (delivery.isRecorded) {
+      this.#unreleased.begin();
+      void this.#deadLetters.endAttempt(delivery.message).then(() => this.#unreleased.end());
+    }
     if (!delivery.isStreamDeleted && this.#inFlight.delete(delivery.sequence)) this.#unreleased.end();
     this.#scheduler.remove(delivery);
   }

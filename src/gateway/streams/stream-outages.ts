@@ -8,6 +8,7 @@ import { ProgramUnavailable } from '../clusters/reply-errors.ts';
 import type { RouteConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
+import { MissingSubscribers, type MissingSubscribersOptions } from './missing-subscribers.ts';
 
 /**
  * Decides when a message waits without using its attempts. Such a wait has no limit, so its cause must be one that the gateway sees itself,
@@ -18,6 +19,8 @@ export interface StreamOutages {
   of(call: AnyCall): string | undefined;
   /** Whether an outage has caused this error. @param sinceMs when the previous attempt failed, in ms of `performance.now` */
   explains(error: ApiError, call: AnyCall, sinceMs: number): boolean;
+  /** Call it when an actor has confirmed a message. */
+  onConfirmed(call: AnyCall): void;
 }
 
 /** @param ignoreCase see `compileRoute` */
@@ -26,20 +29,22 @@ export function outagesOf(
   clusters: Pick<Clusters, 'resolve' | 'outage' | 'hasConfirmed'>,
   schemas: Pick<LiveSchemas, 'current'>,
   ignoreCase: boolean,
+  info: MissingSubscribersOptions['info'],
 ): StreamOutages {
   const isFixed = route.kind === undefined || constantOf(route.kind) !== undefined;
+  const subscribers = new MissingSubscribers({ clusters, info, isFixed: isFixed && constantOf(route.method) !== undefined });
   const of = (call: AnyCall): string | undefined => {
     // A message can name a kind that will never have a host, or never have one meaning.
     return 'kind' in call && (isFixed || clusters.resolve(call).membership !== undefined) ? clusters.outage(call) : undefined;
   };
   return {
     of,
+    onConfirmed: (call) => 'kind' in call && subscribers.onConfirmed(call),
     explains: (error, call, sinceMs) => {
       // A message that may have reached its actor may also have caused the outage, for example by crashing the last host.
       if (error.outcome !== 'not-applied') return false;
       if (error instanceof NotJoined || of(call) !== undefined) return true;
-      // The identity and the method are parts of the subject. If the program handles other calls, only this subject has no subscriber.
-      if (error instanceof ProgramUnavailable) return 'kind' in call && !clusters.hasConfirmed(call, sinceMs);
+      if (error instanceof ProgramUnavailable) return 'kind' in call && subscribers.isDown(call, sinceMs);
       if (error instanceof AmbiguousKind || error instanceof KindNotDescribed) return isFixed;
       // No member hosts topics.
       if (error.code === 'NO_SUCH_KIND') return 'topic' in call;

@@ -86,7 +86,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
   const { connection, id, clusters, access, schemas, turns, ignoreCase, metrics, logger } = options;
   const { pattern, contentType, callOf } = compileRoute(route, filterOf(config), ignoreCase);
   let isFirst = true;
-  return new StreamIngestion({
+  const ingestion: StreamIngestion = new StreamIngestion({
     ...{
       connection,
       clusters,
@@ -109,7 +109,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
       isFirst = false;
     },
     admit: access.restricts ? access.admitNats.bind(access) : undefined,
-    outages: outagesOf(route, clusters, schemas, ignoreCase),
+    outages: outagesOf(route, clusters, schemas, ignoreCase, () => ingestion.info()),
     lease:
       ordered &&
       new Lease({
@@ -119,6 +119,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
         logger,
       }),
   });
+  return ingestion;
 }
 
 /** Warns about routes for subjects that a stream also stores. This is not an error, because it works for messages without a reply. */

@@ -230,6 +230,30 @@ describe('dead letters', () => {
     });
   }
 
+  it('count as stored only if the stream has them, not if it remembers their id', async () => {
+    const { letters } = await createLetters(['one']);
+    const deliverAgain = async () => {
+      await rig.manager.consumers.delete('ORDERS', 'protogate');
+      const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('BAD_REQUEST')), deadLetter: DLQ });
+      await eventually(() => ingestion.counts().deadLettered === 1, PATIENT);
+      await ingestion.drain();
+    };
+    await deliverAgain();
+    assert.equal(await stored(), 1);
+    await letters.remove(DLQ, 1);
+    await deliverAgain();
+    assert.equal(await stored(), 1);
+  });
+
+  it('have an unknown outcome after a replay, because the first message may have been applied', async () => {
+    const { letters } = await createLetters();
+    await rig.open({ clusters: new StreamClient(), deadLetter: DLQ });
+    await rig.publish('a', 'one', { 'Grain-Typo': 'x' });
+    assert.equal((await eventually(() => letters.read(DLQ, 1), PATIENT)).outcome, 'not-applied');
+    await letters.replay(DLQ, 1);
+    assert.equal((await eventually(() => letters.read(DLQ, 2), PATIENT)).outcome, 'unknown');
+  });
+
   it('are not stored in a stream that drops what it confirms', async () => {
     await rig.manager.streams.add({ name: DLQ, subjects: [`dlq.${DLQ}.>`], retention: RetentionPolicy.Interest });
     const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('BAD_REQUEST')), deadLetter: DLQ });
@@ -338,6 +362,7 @@ describe('dead letters', () => {
         await rig.stream.publish(`dlq.${DLQ}.ORDERS`, '{}', { headers: natsHeaders(Object.fromEntries(details)) });
       }
       const dlq = await open(letters);
+      assert.match((await dlq('ls', DLQ, '--reason', 'timeout', '--after', '1')).stdout, /^SEQUENCE.*\n2 .* TIMEOUT +unknown .*\n$/);
       const { code, stdout, stderr } = await dlq('replay', DLQ, '--reason', 'TIMEOUT');
       assert.deepEqual([code, stdout, /no stream accepts nowhere/.test(stderr)], [1, 'replayed 1\nkept 1\n', true]);
       assert.equal((await dlq('purge', DLQ, '--reason', 'sold')).stdout, 'purged 1\n');

@@ -141,43 +141,36 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         const rig = await StreamRig.forTest(t);
         let checks = 0;
         const clusters = new StreamClient();
-        const outages = { of: () => (++checks <= 2 ? 'no member hosts Order' : undefined), explains: () => false };
+        const outages = { of: () => (++checks <= 2 ? 'no member hosts Order' : undefined), explains: () => false, onConfirmed() {} };
         const { ingestion } = await rig.open({ clusters, ordered, outages, maxDeliver: 1 });
         await rig.publish('a', 'one');
         await handled(rig);
         assert.deepEqual([checks, clusters.textsOf('a'), ingestion.counts().acked], [3, ['one'], 1]);
       });
 
-      it('stores a message that crashes the gateway as a dead letter, and not the message that was in flight with it', async (t) => {
+      it('stores a message as a dead letter if it crashes gateways, but not if gateways drain while it waits', async (t) => {
         const rig = await StreamRig.forTest(t);
-        const durable = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ack_wait: nanos(500) };
+        const durable = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ack_wait: nanos(1000) };
         await rig.manager.consumers.add('ORDERS', { ...durable, max_ack_pending: 64 });
-        await rig.publish('a', 'poison');
-        await rig.publish('b', 'innocent');
-        const letters = rig.deadLetters(rig.connection());
-        const ids = async () => (await letters.list('ORDERS_DLQ', 0, 10)).map(({ id }) => id);
-        const ended = deferred();
+        await rig.publish('a', 'one');
         const start = (clusters: StreamClient) => rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 1, leaseMs: 1000 });
-        let isStored = false;
-        while (!isStored) {
-          // No call has a result until the poison is a dead letter.
-          const clusters = new StreamClient(async (_, text) => {
-            if (text === 'poison' || !(await ids()).includes('ORDERS:2')) await ended.promise;
-          });
-          const { connection } = await start(clusters);
-          await eventually(() => clusters.calls.length === 2, PATIENT);
-          isStored = (await ids()).length > 0;
-          if (isStored) await eventually(async () => assert.deepEqual(await ids(), ['ORDERS:1']), PATIENT);
-          await connection.close();
+        for (let restarts = 0; restarts < 4; restarts++) {
+          const waiting = new StreamClient(() => fail('NO_SUCH_KIND'));
+          const { ingestion } = await start(waiting);
+          await eventually(() => waiting.calls.length > 0, PATIENT);
+          await ingestion.drain();
         }
+        const ended = deferred();
+        const crashing = new StreamClient(() => ended.promise);
+        const { connection } = await start(crashing);
+        await eventually(() => crashing.calls.length > 0, PATIENT);
+        await connection.close();
         const last = new StreamClient();
-        await start(last);
+        const letters = rig.deadLetters((await start(last)).connection);
         await handled(rig).finally(ended.resolve);
-        assert.deepEqual([last.calls, await ids()], [[], ['ORDERS:1']]);
-        assert.match(
-          (await letters.read('ORDERS_DLQ', (await letters.list('ORDERS_DLQ', 0, 1))[0]!.sequence)).reason,
-          /crashes the gateway/,
-        );
+        assert.deepEqual(last.calls, []);
+        assert.match((await letters.list('ORDERS_DLQ', 0, 10)).map(({ reason }) => reason).join(), /^[^;]+; it may crash the gateway$/);
+        await eventually(async () => assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 1), PATIENT);
       });
 
       it('does not count attempts during an outage', async (t) => {

@@ -145,7 +145,7 @@ export class StreamRig {
       durable: 'protogate',
       filter: pattern.text,
       callOf,
-      outages: { of: () => undefined, explains: ({ code }) => code === 'NO_SUCH_KIND' },
+      outages: { of: () => undefined, onConfirmed() {}, explains: ({ code }) => code === 'NO_SUCH_KIND' },
       maxInFlight: 64,
       maxDeliver: 3,
       backoffMs: [50, 100],

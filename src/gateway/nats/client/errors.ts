@@ -6,6 +6,9 @@ export const STREAM_NOT_FOUND = 10059;
 export const CONSUMER_NOT_FOUND = 10014;
 export const MESSAGE_NOT_FOUND = 10037;
 export const MESSAGE_TOO_LARGE = 10054;
+export const WRONG_LAST_SEQUENCE = 10071;
+/** A replicated stream has seen the id of a message, but has not stored this message (2.11). */
+export const ID_IN_PROCESS = 10158;
 
 /** The JetStream code of an error or of one of its causes. */
 export function jetstreamErrorCode(error: unknown): number | undefined {

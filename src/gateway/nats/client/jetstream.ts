@@ -26,6 +26,8 @@ export interface StreamConfig {
   readonly max_msgs: number;
   readonly max_bytes: number;
   readonly max_msgs_per_subject: number;
+  /** Without it, `max_msgs_per_subject` drops the oldest messages, whatever `discard` says. */
+  readonly discard_new_per_subject?: boolean;
   /** -1 = no limit. */
   readonly max_msg_size: number;
   readonly duplicate_window: number;
@@ -115,7 +117,8 @@ export interface StreamPublishOptions {
   readonly headers: Headers;
   /** The stream drops a message whose id it already has. */
   readonly msgID: string;
-  readonly expect: { readonly streamName?: string };
+  /** `lastSubjectSequence: 0`: the stream must have no message with this subject. */
+  readonly expect: { readonly streamName?: string; readonly lastSubjectSequence?: number };
 }
 
 /** The acknowledgement of a stream. */
