@@ -3,6 +3,7 @@ import type { ActivationInfo, AnyCall, ClusterClient, GrainReply, KindMethod, Wh
 /** The names in a call, as the caller wrote them. Topics, and actors that are not virtual, have no kind. */
 export interface CallNames {
   readonly kind?: string;
+  readonly topic?: string;
   readonly method?: string | undefined;
   readonly membership?: string | undefined;
 }
@@ -28,6 +29,7 @@ export interface Clusters extends ClusterClient {
   /**
    * Why the gateway cannot complete calls with these names now. Undefined if it sees no cause. It reads only its own state: the membership has
    * not joined, no member hosts the kind, none of these members replies, the name is ambiguous, or the store of the kind fails its probes.
+   * For a topic: no member hosts topics, or none of these members replies. Fallback topics do not count.
    * A made-up kind has no host either. So if a message has chosen the kind, check `Resolved.isKnown` too.
    */
   outage(names: CallNames): string | undefined;

@@ -1,6 +1,6 @@
 import { toError } from '../../common/errors.ts';
 import { didYouMean } from '../../common/nearest.ts';
-import { withRemedy } from '../../common/problem.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
 import { BARE_METHOD } from '../api/cluster-client.ts';
 import { AccessRule, addRules, type CalledKind } from '../config/access-rule.ts';
 import { type ConfigProblem, inEach } from '../config/problem.ts';
@@ -21,6 +21,8 @@ interface Source {
   readonly isStream: boolean;
 }
 
+type Calls = Pick<Source, 'subjects' | 'route'>;
+
 /** Finds keys of access rules that have no effect, and routes and streams whose messages would all be denied. */
 export function findAccessProblems(config: GatewayConfig): ConfigProblem[] {
   const { access, nats } = config;
@@ -28,12 +30,28 @@ export function findAccessProblems(config: GatewayConfig): ConfigProblem[] {
   const problems = inEach('access', access, (rule) => problemsOf(rule, nats?.prefix, sources));
   if (problems.length > 0 || access.length === 0 || nats === undefined) return problems;
   const rules = access.map((rule) => new AccessRule(rule));
-  return sources
-    .filter((source) => rulesFor(source, rules).length === 0)
-    .map((source) => ({
-      key: source.key,
-      ...withRemedy(`no access rule allows its calls, so every message on ${source.subjects.text} would be denied`, allow(source, nats)),
-    }));
+  return sources.flatMap((source) => {
+    const problem = findDenial(source, rules, nats);
+    return problem === undefined ? [] : { key: source.key, ...problem };
+  });
+}
+
+/**
+ * The problem if the rules deny all messages of a route or a stream.
+ * @param stored the subjects of the stream that overlap its filter, if they are known
+ */
+export function findDenial(
+  source: Calls,
+  rules: readonly AccessRule[],
+  nats: Pick<NatsConfig, 'prefix'>,
+  stored: readonly SubjectPattern[] = [source.subjects],
+): Problem | undefined {
+  if (rulesFor(source, rules).some(({ subject }) => stored.some((each) => subject?.overlaps(each) ?? true))) return undefined;
+  const denied = [...new Set(stored.map((each) => (source.subjects.covers(each) ? each : source.subjects)))];
+  return withRemedy(
+    `no access rule allows its calls, so every message on ${denied.map(({ text }) => text).join(', ')} would be denied`,
+    denied.map((subjects) => allow({ subjects, route: source.route }, nats)).join(', and '),
+  );
 }
 
 /** See `findDoubts`. */
@@ -55,11 +73,14 @@ export function findAccessDoubts(config: GatewayConfig): ConfigProblem[] {
   const hasOtherUse = routes.length + streams.length + programs.length > 0 || (nats.publish ?? nats.schemaBucket) !== undefined;
   if (!hasOtherUse && rules.every(({ door }) => door !== 'nats'))
     doubts.push({ key: 'access', ...withRemedy('denies every call over NATS', addRules({ door: 'nats' })) });
-  // The caller of a route gets the error, but the publisher of a stream does not. Without a filter, its subjects are not known.
-  for (const source of sources.filter(({ isStream, subjects }) => isStream && subjects.text !== '>')) {
-    const summary = `the access rules allow only a part of ${source.subjects.text}, so the other messages reach no actor`;
+  // The caller of a route gets the error, but the publisher of a stream does not.
+  for (const source of sources.filter(({ isStream }) => isStream)) {
+    const { text } = source.subjects;
+    const [all, narrow] =
+      text === '>' ? ['the subjects that a stream without a filter can have', 'set a filter'] : [text, 'narrow the filter'];
+    const summary = `the access rules allow only a part of ${all}, so the other messages reach no actor`;
     if (!rulesFor(source, rules).some(({ subject }) => subject?.covers(source.subjects) ?? true))
-      doubts.push({ key: source.key, ...withRemedy(summary, `${allow(source, nats)}, or narrow the filter`) });
+      doubts.push({ key: source.key, ...withRemedy(summary, `${allow(source, nats)}, or ${narrow}`) });
   }
   const feeds = inEach('routes', routes, function* ({ from, subject = '' }) {
     if (from !== 'topic' || !received.some((other) => other.text !== '>' && other.matches(subject))) return;
@@ -89,7 +110,7 @@ function sourcesOf({ routes, streams }: GatewayConfig): Source[] {
 }
 
 /** The rules that can allow some of the messages. */
-function rulesFor({ subjects, route }: Source, rules: readonly AccessRule[]): AccessRule[] {
+function rulesFor({ subjects, route }: Calls, rules: readonly AccessRule[]): AccessRule[] {
   return rules.filter((rule) => rule.allowsNats(subjects, [], calledBy(route)) !== false);
 }
 
@@ -102,7 +123,7 @@ function calledBy({ kind, method = BARE_METHOD }: RouteConfig): CalledKind | und
 }
 
 /** Advises a rule for all messages of the source. If its subjects include those of the NATS API, the rule opens as little as possible. */
-function allow({ subjects, route }: Source, { prefix }: NatsConfig): string {
+function allow({ subjects, route }: Calls, { prefix }: Pick<NatsConfig, 'prefix'>): string {
   const opensApi = subjects.overlaps(SubjectPattern.parse(`${prefix}.>`));
   const [kind, method] = opensApi ? [constantOf(route.kind), calledBy(route)?.method] : [];
   const advice = addRules({ door: 'nats', subject: subjects.text, ...(kind && { kinds: [kind] }), ...(method && { allow: [method] }) });

@@ -16,6 +16,9 @@ const UNSUPPORTED: Readonly<Partial<Record<keyof RouteConfig, string>>> = {
   resend: 'a stream delivers each message at least once; remove this key, or use a route without a stream',
 };
 
+/** The longest name of a stream that JetStream accepts, in bytes. */
+const MAX_NAME_BYTES = 255;
+
 /** The subjects that a stream configuration consumes. */
 export function filterOf({ filter, route }: StreamConfig): string {
   return filter ?? route.subject ?? '>';
@@ -45,6 +48,10 @@ function* problemsOf(stream: StreamConfig, config: GatewayConfig): Iterable<Conf
     if (route[key as keyof RouteConfig] !== undefined) yield { key: `route.${key}`, message: `is not supported in a stream: ${why}` };
   }
   if (deadLetter?.stream === stream.stream) yield { key: 'deadLetter.stream', message: 'must be another stream' };
+  if (Buffer.byteLength(deadLetterStreamOf(stream) ?? '') > MAX_NAME_BYTES) {
+    const summary = `the name of the dead-letter stream has more than ${MAX_NAME_BYTES} bytes, which JetStream refuses`;
+    yield { key: 'deadLetter.stream', ...withRemedy(summary, 'set deadLetter.stream to a shorter name') };
+  }
   if (deadLetter?.drop && deadLetter.stream !== undefined)
     yield { key: 'deadLetter.drop', ...withRemedy('contradicts deadLetter.stream', 'remove one of the two keys') };
   const { rate: _rate, inFlight: _inFlight, from: _from, errorReplies: _errorReplies, ...target } = route;

@@ -1,23 +1,29 @@
 import { type ConfigProblem, inEach } from '../config/problem.ts';
-import type { GatewayConfig, RouteConfig } from '../config/schema.ts';
+import type { RouteConfig, StreamConfig } from '../config/schema.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { Template } from '../routes/template.ts';
 import { filterOf } from './streams.ts';
 
-/** Finds routes from a topic to a subject whose messages return to the topic, through other routes or through streams. */
-export function findTopicLoops({ routes, streams, memberships }: GatewayConfig): ConfigProblem[] {
-  const inbound = [
+/**
+ * Finds routes from a topic to a subject whose messages return to the topic, through other routes or through streams.
+ * @param stores whether a stream stores the messages that are published on a subject. The configuration does not say it
+ */
+export function findTopicLoops(
+  { routes, streams }: { readonly routes: readonly RouteConfig[]; readonly streams: readonly StreamConfig[] },
+  stores: (stream: StreamConfig, subject: string) => boolean = () => false,
+): ConfigProblem[] {
+  // A message may never name the topic.
+  const certain = streams.filter(({ route: { topic = '' } }) => !/\$\(?(?:json|header)/.test(topic));
+  const inbound = (subject: string) => [
     ...routes.filter(({ from }) => from === 'subject'),
-    // Only streams that certainly loop: without a filter their subjects are not known, and a message may never name the topic.
-    ...streams
-      .map((stream) => ({ ...stream.route, subject: filterOf(stream) }))
-      .filter(({ subject, topic = '' }) => subject !== '>' && !/\$\(?(?:json|header)/.test(topic)),
+    ...certain.filter((stream) => stores(stream, subject)).map((stream) => ({ ...stream.route, subject: filterOf(stream) })),
   ];
   const outbound = routes.filter(({ from }) => from === 'topic');
-  const membershipOf = ({ membership = memberships[0]?.name }: RouteConfig) => membership;
+  // A route to a topic can leave out the membership only if there is just one.
+  const isSame = (one: string | undefined, other: string | undefined) => (one ?? other) === (other ?? one);
   const next = ({ subject = '' }: RouteConfig) =>
     outbound.filter((other) =>
-      inbound.some((route) => membershipOf(route) === membershipOf(other) && leadsTo(route, subject, other.topic)),
+      inbound(subject).some((route) => isSame(route.membership, other.membership) && leadsTo(route, subject, other.topic)),
     );
   return inEach('routes', routes, function* (route) {
     const reached = new Set(route.from === 'topic' ? next(route) : []);

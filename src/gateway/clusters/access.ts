@@ -35,6 +35,10 @@ export class Access implements HttpAccess {
     return this.#rules.length > 0;
   }
 
+  get rules(): readonly AccessRule[] {
+    return this.#rules.map(({ rule }) => rule);
+  }
+
   /** @throws ProtogateError DENIED if no rule allows the call on this subject; AmbiguousKind if this is not known at the moment */
   admitNats(subject: string, call: AnyCall, resolved: Resolved): void {
     if (!this.restricts) return;

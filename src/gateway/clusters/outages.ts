@@ -1,6 +1,7 @@
 import { inPlaceOf, ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
-import { GrainError } from '../../member/cluster/index.ts';
+import { addressOf, GrainError, type Member, NO_TOPIC_HOSTS } from '../../member/cluster/index.ts';
+import { TOPIC_KIND } from '../../member/dialects/index.ts';
 import type { KindInfo } from '../api/cluster-client.ts';
 import type { CallNames, Resolved } from '../api/clusters.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
@@ -26,10 +27,10 @@ export class Outages {
   }
 
   /** See `Clusters.outage`. */
-  of({ kind: name, membership: only }: CallNames): string | undefined {
+  of({ kind: name, topic, membership: only }: CallNames): string | undefined {
     const candidates = this.#catalog.candidates(only);
     if (candidates.length === 0) return undefined;
-    if (name === undefined) return whyNotJoined(candidates.slice(0, 1));
+    if (name === undefined) return whyNotJoined(candidates.slice(0, 1)) ?? (topic === undefined ? undefined : whyNoTopics(candidates[0]!));
     try {
       const found = this.#catalog.find(name, only);
       return found === undefined ? (whyNotJoined(candidates) ?? `no member hosts the kind ${name}`) : this.ofHosted(found);
@@ -87,6 +88,13 @@ export class Outages {
     if (problem === undefined || error.code === 'UNREACHABLE') return error;
     return inPlaceOf(error, new ProtogateError('UNREACHABLE', `${error.message}; ${problem}`, { cause: error }));
   }
+}
+
+/** A fallback topic does not know the subscribers that the application has stored, so its confirmation proves nothing. */
+function whyNoTopics({ name, cluster: { members, silentMembers } }: Membership): string | undefined {
+  const hostsTopics = ({ kinds }: Member) => kinds.includes(TOPIC_KIND);
+  if (members.some((member) => hostsTopics(member) && !silentMembers.includes(addressOf(member)))) return undefined;
+  return `${name}: ${members.some(hostsTopics) ? 'no member that hosts topics replies' : `no member hosts topics: ${NO_TOPIC_HOSTS}`}`;
 }
 
 function whyNotJoined(memberships: readonly Membership[]): string | undefined {

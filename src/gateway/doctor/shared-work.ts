@@ -13,25 +13,27 @@ export const sharedWorkCheck: Check = {
   title: 'this gateway takes over no work of the other members',
   run: (subject) =>
     subject.memberships
-      .filter((each) => each.cluster.joined && isClusterDialect(each.dialect) && hostsActors(subject, each))
+      .filter((each) => each.cluster.joined && isClusterDialect(each.dialect))
       .flatMap((each) => Array.from(sharedWork(each, subject), (found) => ({ status: 'info', membership: each.name, ...found }) as const)),
 };
 
-function* sharedWork({ name, cluster }: Membership, { config }: Subject): Iterable<Omit<Finding, 'status'>> {
+function* sharedWork(membership: Membership, subject: Subject): Iterable<Omit<Finding, 'status'> & { readonly status?: 'warning' }> {
+  const { name, cluster } = membership;
+  const { config } = subject;
+  const isMember = hostsActors(subject, membership);
   const { hostTopics, memberStrategy = 'round-robin' } = config.memberships.find((each) => each.name === name)!;
   const others = cluster.members.filter(({ id, kinds }) => id !== cluster.memberId && !kinds.includes(FALLBACK_TOPIC_KIND));
-  if (others.length === 0) {
-    if (
-      hostTopics === undefined &&
-      cluster.pubSub.usesFallback &&
-      [...config.routes, ...config.streams.map(({ route }) => route)].some(({ topic }) => topic)
-    )
-      yield {
-        title: 'no member hosts topics, so this gateway uses fallback topics: subscribers that an application has stored get no messages',
-        remedy: 'set memberships[].hostTopics to false if C# or Go members belong to this cluster, and to true if not',
-      };
-    return;
-  }
+  const routes = [...config.routes, ...config.streams.map(({ route }) => route)];
+  const usesTopics = routes.some(({ topic, membership: only = name }) => topic && only === name);
+  // A client uses the fallback topics of other processes.
+  if (usesTopics && hostTopics === undefined && cluster.pubSub.usesFallback && (isMember || cluster.members.length > 0))
+    yield {
+      status: 'warning',
+      title: 'no member hosts topics, so this gateway uses fallback topics: subscribers that an application has stored get no messages',
+      remedy:
+        'set memberships[].hostTopics to false if C# or Go members belong to this cluster, and otherwise to true in a process without role: client',
+    };
+  if (!isMember || others.length === 0) return;
   if (hostTopics === true)
     yield {
       title: 'this gateway hosts a share of the topics: subscribers that other members have stored get no messages from these topics',

@@ -124,7 +124,7 @@ export class NatsApi {
             logger,
           });
     const { ignoreCase } = options.transcoder;
-    this.streams = new Streams({ streams, routes, ignoreCase, connection, replies, id, clusters, access, schemas, turns, metrics, logger });
+    this.streams = new Streams({ ...shared, streams, routes, prefix, ignoreCase, id, access, schemas });
     this.#connection = connection;
     this.#logger = logger;
     this.#bridges = [grains, ...parts.filter((part) => part instanceof RequestBridge)];

@@ -34,6 +34,7 @@ export function outagesOf(
   const isFixed = route.kind === undefined || constantOf(route.kind) !== undefined;
   const subscribers = new MissingSubscribers({ clusters, info, isFixed: isFixed && constantOf(route.method) !== undefined });
   const of = (call: AnyCall): string | undefined => {
+    if ('topic' in call) return clusters.outage(call);
     // A message can name a kind that will never have a host, or never have one meaning.
     return 'kind' in call && (isFixed || clusters.resolve(call).membership !== undefined) ? clusters.outage(call) : undefined;
   };
@@ -46,8 +47,6 @@ export function outagesOf(
       if (error instanceof NotJoined || of(call) !== undefined) return true;
       if (error instanceof ProgramUnavailable) return 'kind' in call && subscribers.isDown(call, sinceMs);
       if (error instanceof AmbiguousKind || error instanceof KindNotDescribed) return isFixed;
-      // No member hosts topics.
-      if (error.code === 'NO_SUCH_KIND') return 'topic' in call;
       return error.code === 'BAD_REQUEST' && [...findSchemaProblems(route, schemas.current, ignoreCase)].length > 0;
     },
   };

@@ -1,11 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import type { Logger } from '../../common/logger.ts';
+import { errorFor, withRemedy } from '../../common/problem.ts';
 import { Lease, type Persistence } from '../../member/state/index.ts';
 import type { Clusters } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { Turns } from '../calls/turns.ts';
+import { findDenial } from '../checks/access.ts';
 import { deadLetterStreamOf, filterOf } from '../checks/streams.ts';
+import { findTopicLoops } from '../checks/topic-loop.ts';
 import type { Access } from '../clusters/access.ts';
 import type { RouteConfig, StreamConfig } from '../config/index.ts';
 import type { NatsConnection, ReplySubjects, StreamInfo } from '../nats/index.ts';
@@ -17,12 +20,14 @@ import type { CallMetrics } from '../telemetry/call-metrics.ts';
 import { DeadLetterQueue } from './dead-letter-queue.ts';
 import { StreamIngestion } from './stream-ingestion.ts';
 import { outagesOf } from './stream-outages.ts';
-import { originsOf, subjectsOf } from './stream-subjects.ts';
+import { originsOf, storedSubjects, subjectsOf, takesSubject } from './stream-subjects.ts';
 
 export interface StreamsOptions {
   readonly streams: readonly StreamConfig[];
   /** Routes of the NATS API. They can receive the same messages as a stream. */
   readonly routes: readonly RouteConfig[];
+  /** `nats.prefix` */
+  readonly prefix: string;
   readonly connection: NatsConnection;
   /** Refuses replies to subjects that a stream stores. Otherwise such replies would be ingested as messages. */
   readonly replies: Pick<ReplySubjects, 'refuse'>;
@@ -37,6 +42,9 @@ export interface StreamsOptions {
   readonly metrics: CallMetrics;
   readonly logger: Logger;
 }
+
+/** The streams that this gateway consumes, as the server has last described them. */
+type Opened = Map<StreamConfig, StreamInfo>;
 
 /** KV bucket with the leases of ordered streams. Only the owner of the lease consumes. */
 const LEASE_BUCKET = 'protogate_leases';
@@ -57,7 +65,8 @@ export class Streams {
     }
     const queue = new DeadLetterQueue({ connection, streams: sources, logger });
     this.deadLetters = queue;
-    this.ingestions = streams.map((config) => ({ config, ingestion: ingestionOf(config, queue, options) }));
+    const opened: Opened = new Map();
+    this.ingestions = streams.map((config) => ({ config, ingestion: ingestionOf(config, queue, opened, options) }));
   }
 
   /** Starts to consume. Resolves after the first attempt to find each stream. A stream that cannot be used is retried. */
@@ -80,7 +89,7 @@ export class Streams {
   }
 }
 
-function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: StreamsOptions): StreamIngestion {
+function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, opened: Opened, options: StreamsOptions): StreamIngestion {
   const { stream, durable, route, ordered, maxInFlight, maxDeliver, backoff } = config;
   const letters = deadLetterStreamOf(config);
   const { connection, id, clusters, access, schemas, turns, ignoreCase, metrics, logger } = options;
@@ -105,6 +114,8 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
     deadLetter: letters === undefined ? 'drop' : { queue, stream: letters },
     onStream: async (found) => {
       options.replies.refuse(await writableSubjects(found, letters, connection));
+      checkAccess(config, found, options);
+      checkLoops(config, found, opened, options);
       if (isFirst) warnAboutRoutes(found, options);
       isFirst = false;
     },
@@ -120,6 +131,31 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, options: Stre
       }),
   });
   return ingestion;
+}
+
+/** @throws ProtogateError CONFIG_INVALID if every message of the stream would be denied */
+function checkAccess(config: StreamConfig, found: StreamInfo, { access, prefix }: StreamsOptions): void {
+  const filter = SubjectPattern.parse(filterOf(config));
+  const stored = storedSubjects(found, filter)
+    .map(SubjectPattern.parse)
+    .filter((subjects) => subjects.overlaps(filter));
+  // The subjects of copied messages are not known. Neither are those of older messages, if only they match the filter.
+  if (!access.restricts || originsOf(found).length > 0 || stored.length === 0) return;
+  const problem = findDenial({ subjects: filter, route: config.route }, access.rules, { prefix }, stored);
+  if (problem !== undefined) throw errorFor('CONFIG_INVALID', problem);
+}
+
+/** Adds the stream to `opened`. @throws ProtogateError CONFIG_INVALID if it would return the messages of a topic to this topic */
+function checkLoops(config: StreamConfig, found: StreamInfo, opened: Opened, options: StreamsOptions): void {
+  opened.set(config, found);
+  const [loop] = findTopicLoops(options, (stream, subject) => {
+    const info = opened.get(stream);
+    // A renamed message may not match the filter.
+    return info !== undefined && info.config.subject_transform === undefined && takesSubject(info, subject);
+  });
+  if (loop === undefined) return;
+  opened.delete(config);
+  throw errorFor('CONFIG_INVALID', withRemedy(loop.message, `change ${loop.key}, or narrow the filter of the stream`));
 }
 
 /** Warns about routes for subjects that a stream also stores. This is not an error, because it works for messages without a reply. */

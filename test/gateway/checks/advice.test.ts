@@ -160,6 +160,7 @@ describe('warnings', () => {
     ['access[0].subject', { nats: { prefix: 'actors' }, access: [{ door: 'nats', subject: 'grain.>' }] }],
     ['access', { access: [http] }, true],
     ['streams[0]', { ...stream('jobs.*', order), access: [{ door: 'nats', subject: 'jobs.a' }] }, true],
+    ['streams[0]', { ...stream(undefined, order), access: [{ door: 'nats', subject: 'grain.Order.*.*' }] }, true],
     ['routes[0].subject', { routes: [{ topic: 't', subject: 'grain.A.a.-' }], access: [{ door: 'nats', subject: 'grain.B.>' }] }, true],
     ['streams[0]', stream('grain.Order.>', order)],
     ['nats.inboxPrefixes[1]', { nats: { inboxPrefixes: ['_INBOX', 'grain.replies'] } }],
@@ -183,12 +184,21 @@ it('the advice for nats.publish without a member gives a valid configuration', (
   }
 });
 
-it('a topic whose messages return to it is refused, and no other', () => {
+it('a stream is refused if the name of its dead-letter stream is too long', () => {
+  const keysOf = (length: number, deadLetter?: object) =>
+    problemsOf({ streams: [{ stream: 'A'.repeat(length), durable: 'd', route: order, deadLetter }] }).map(({ key }) => key);
+  assert.deepEqual(keysOf(252), ['streams[0].deadLetter.stream']);
+  assert.deepEqual([keysOf(251), keysOf(255, { stream: 'DLQ' }), keysOf(255, { drop: true })], [[], [], []]);
+});
+
+it('a loop of routes is refused, and a possible loop through a stream gets a warning', () => {
   const feed = { topic: 'news', subject: 'out.news' };
-  const loops = (written: Written) => problemsOf({ routes: [feed], ...written }).some(({ message }) => /loop endlessly/.test(message));
+  const loops = (written: Written) =>
+    findDoubts(load({ routes: [feed], ...written })).some(({ message }) => /loop endlessly/.test(message));
+  assert.ok(loops(stream('*.news', { topic: 'news' })));
   assert.ok(loops(stream('out.*', { topic: 'news' })));
   assert.ok(loops(stream('out.*', { topic: '$1' })));
-  assert.ok(loops({ routes: [feed, { subject: 'out.news', topic: 'news', membership: 'm' }] }));
+  assert.match(problemsOf({ routes: [feed, { subject: 'out.news', topic: 'news', membership: 'm' }] })[0]!.message, /loop endlessly/);
   for (const topic of ['other', 'copy-$1', '$json.topic']) assert.ok(!loops(stream('out.*', { topic })), topic);
   assert.ok(!loops(stream(undefined, { topic: 'news' })));
 });

@@ -35,10 +35,12 @@ it('a gateway names the work that it takes over, and uses no fallback topics aft
     rig.gateway({ ...config, host: 'demo/host.ts', memberships: [rig.membership('m', { dialect: 'csharp', ...settings })] });
   const findingsOf = async ({ addresses }: RunningGateway) => {
     const { checks } = (await (await fetch(`http://${addresses.http}/v1/doctor`)).json()) as DoctorReport;
-    return checks.flatMap(({ code, title }) => (code === 'PG309' ? title : [])).join('\n');
+    return checks
+      .flatMap(({ code, title, status }) => (code === 'PG309' ? (status === 'info' ? title : `${status}: ${title}`) : []))
+      .join('\n');
   };
   const gateway = await start({});
-  assert.match(await findingsOf(gateway), /^no member hosts topics, so this gateway uses fallback topics/);
+  assert.match(await findingsOf(gateway), /^warning: no member hosts topics, so this gateway uses fallback topics/);
 
   // To other members, these two look like C# members.
   const hosts = [await start({ hostTopics: true }), await start({ hostTopics: true })] as const;

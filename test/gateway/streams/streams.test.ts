@@ -174,3 +174,50 @@ describe('a gateway with a stream and its dead letters', () => {
     }
   });
 });
+
+it('a stream into a topic waits for a member that hosts topics', async (t) => {
+  const own = rig.sharedWith(t);
+  const manager = await client.jetstreamManager();
+  await manager.streams.add({ name: 'NEWS', subjects: ['news.in'] });
+  await own.gateway({
+    memberships: [own.membership('news', { dialect: 'csharp', role: 'member' })],
+    nats: { prefix: 'waiting' },
+    routes: [{ from: 'topic', topic: 'news', subject: 'audit.news' }],
+    streams: [{ stream: 'NEWS', durable: 'd', maxDeliver: 1, route: { topic: 'news', type: 'hello.HelloRequest' } }],
+  });
+  const hasLogged = (text: RegExp) => own.logger.lines.some(({ message }) => text.test(message));
+  // The fallback topic has a subscriber now, so it would confirm the message.
+  await eventually(() => hasLogged(/^this gateway publishes the messages of the topic/), PATIENT);
+  await client.jetstream().publish('news.in', '{}');
+  await eventually(() => hasLogged(/^messages wait: news: no member hosts topics: start .*hostTopics/), { timeoutMs: 20_000 });
+  const waiting = async () => (await manager.consumers.info('NEWS', 'd')).num_ack_pending;
+  assert.equal(await waiting(), 1);
+  await own.join('news', { dialect: 'csharp', hostTopics: true });
+  await eventually(async () => (await waiting()) === 0, PATIENT);
+  assert.equal((await manager.streams.info('NEWS_DLQ')).state.messages, 0);
+});
+
+it('a stream is not consumed if its subjects are all denied, or return a topic to itself', async (t) => {
+  const own = rig.sharedWith(t);
+  const manager = await client.jetstreamManager();
+  const subjects = { DENIED: ['no.>', 'never'], PART: ['nope', 'ok.part'], LOOP: ['ok.loop'], WIDE: ['ok.prices'] };
+  for (const [name, list] of Object.entries(subjects)) await manager.streams.add({ name, subjects: list });
+  await manager.streams.add({ name: 'COPY', subjects: ['copy'], sources: [{ name: 'PART' }] });
+  const into = (stream: string, topic: string, filter?: string) => ({ stream, durable: 'd', filter, route: { topic, type: 'hello.Add' } });
+  const gateway = await own.gateway({
+    memberships: [own.membership('opened', { dialect: 'csharp', hostTopics: true })],
+    nats: { prefix: 'opened' },
+    routes: [
+      { from: 'topic', topic: 'loop', subject: 'ok.loop' },
+      { from: 'topic', topic: 'prices', subject: 'out.prices' },
+    ],
+    streams: [into('DENIED', 't'), into('PART', 't'), into('COPY', 't'), into('LOOP', 'loop'), into('WIDE', 'prices', '*.prices')],
+    access: [{ door: 'nats', subject: 'ok.*' }],
+  });
+  const status = gateway.status();
+  const text = JSON.stringify(status);
+  assert.equal(status.ready, false, text);
+  assert.deepEqual([...new Set(text.match(/stream [A-Z]+(?=: )/g))], ['stream DENIED', 'stream LOOP']);
+  assert.match(text, /DENIED: no access rule allows .* add `. door: nats, subject: ..no\.>.* add `. door: nats, subject: ..never/);
+  assert.match(text, /LOOP: ok.loop leads back to the topic loop/);
+});

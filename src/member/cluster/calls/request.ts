@@ -37,7 +37,7 @@ export interface ClusterRequestOptions {
 }
 
 const NO_OPTIONS: ClusterRequestOptions = {};
-const DEFAULT_TIMEOUT_MS = 5000;
+export const DEFAULT_TIMEOUT_MS = 5000;
 /**
  * After this time without a reply, in ms, this member asks the owner of the identity whether the activation has moved. C# sends the request
  * again without asking.

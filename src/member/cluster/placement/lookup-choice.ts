@@ -65,7 +65,7 @@ export class LookupChoice {
     const { configured, dialect, context } = this.#deps;
     const theirs = others.length === 0 ? undefined : await lookupOf(others, dialect, context.system, signal);
     if (configured !== undefined && theirs !== undefined && configured !== theirs) {
-      const text = `the other members use the identity lookup ${theirs}, not ${configured}: remove memberships[].lookup, or set it to ${theirs}`;
+      const text = `the other members use the identity lookup ${theirs}, not ${configured}: remove memberships[].lookup (library: lookup)`;
       throw new ProtogateError('CONFIG_INVALID', text);
     }
     this.#agreeing = new Set(others.map(({ id }) => id));

@@ -1,6 +1,7 @@
 import { ByteBudget } from '../../../common/byte-budget.ts';
 import { inPlaceOf, notApplied, ProtogateError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { within } from '../../../common/waiting.ts';
 import {
   type ActorSystem,
   boundedMailbox,
@@ -33,7 +34,7 @@ import {
 import type { Remote } from '../../remote/index.ts';
 import { type ClusterKind, kindName } from '../activations/kind.ts';
 import type { ActorCalls } from '../calls/actor-calls.ts';
-import type { ClusterRequestOptions } from '../calls/request.ts';
+import { type ClusterRequestOptions, DEFAULT_TIMEOUT_MS } from '../calls/request.ts';
 import type { MemberList } from '../members/member-list.ts';
 import { ClusterTopology } from '../members/topology.ts';
 import { BatchReader } from './batch-reader.ts';
@@ -41,8 +42,8 @@ import { BatchingProducer, type BatchingProducerOptions } from './batching-produ
 import { DeliveryActor } from './delivery-actor.ts';
 import { noStore, type SubscriberStore, subscriberKey } from './subscriber-store.ts';
 import { SubscribingActor } from './subscribing-actor.ts';
-import { TopicActor, type TopicActorDeps } from './topic-actor.ts';
-import { TopicHosts } from './topic-hosts.ts';
+import { MAX_TIMER_MS, TopicActor, type TopicActorDeps } from './topic-actor.ts';
+import { NO_TOPIC_HOSTS, TopicHosts } from './topic-hosts.ts';
 
 /** Interval in which subscriptions of local actors are renewed, in ms. */
 const RENEW_INTERVAL_MS = 10_000;
@@ -52,7 +53,6 @@ const MAX_PENDING_BATCHES = 100_000;
 const MAX_SUBSCRIBER_BYTES = 128 * 1024 * 1024;
 /** Maximum size of a batch. The rest of a 4 MiB frame is for the list of subscribers. */
 const MAX_BATCH_BYTES = 3 * 1024 * 1024;
-const NO_HOSTS = 'start the C# or Go members. If the cluster has none, set memberships[].hostTopics (library: hostTopics) to true';
 
 /** Receives published messages one by one: an object if the type has a codec, otherwise an EncodedMessage. */
 export type SubscriberHandler = (message: unknown, ctx: Context) => void | Promise<void>;
@@ -229,7 +229,7 @@ export class PubSub {
         'UNREACHABLE',
         `no member hosts topics, and the fallback for ${topic} has no subscribers or cannot deliver`,
         {
-          remedy: NO_HOSTS,
+          remedy: NO_TOPIC_HOSTS,
         },
       );
     if (status !== PublishStatus.Ok)
@@ -246,9 +246,11 @@ export class PubSub {
   }
 
   async #request<T>(topic: string, message: object, replyType: new () => T, options: ClusterRequestOptions | undefined): Promise<T> {
+    const handOver = this.#hosts.handOverOf(topic);
+    if (handOver !== undefined) options = await afterHandOver(topic, handOver, options);
     const reply = await this.#deps.cluster.request(topic, this.#hosts.kind, message, options).catch((error: unknown) => {
       if (!(error instanceof ProtogateError) || error.code !== 'NO_SUCH_KIND') throw error;
-      throw inPlaceOf(error, new ProtogateError('NO_SUCH_KIND', `no member hosts the topic ${topic}`, { remedy: NO_HOSTS }));
+      throw inPlaceOf(error, new ProtogateError('NO_SUCH_KIND', `no member hosts the topic ${topic}`, { remedy: NO_TOPIC_HOSTS }));
     });
     if (reply instanceof replyType) return reply;
     throw new ProtogateError(
@@ -283,6 +285,21 @@ export class PubSub {
     this.#localSubscriptions.get(key)?.controller.abort();
     this.#localSubscriptions.delete(key);
   }
+}
+
+/** Returns the options with the remaining time. @throws TIMEOUT; the signal's reason */
+async function afterHandOver(topic: string, handOver: Promise<void>, options: ClusterRequestOptions = {}): Promise<ClusterRequestOptions> {
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+  const deadlineMs = performance.now() + timeoutMs;
+  if (
+    await within(
+      handOver.then(() => true),
+      Math.min(timeoutMs, MAX_TIMER_MS),
+      signal,
+    )
+  )
+    return { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) };
+  throw notApplied(new ProtogateError('TIMEOUT', `the subscriptions of the topic ${topic} are still moving to another member: try again`));
 }
 
 function subscriptionKey(topic: string, subscriber: Subscriber): string {

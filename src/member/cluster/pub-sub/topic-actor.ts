@@ -57,7 +57,7 @@ const TOPIC_BYTES = 4096;
 /** Pause before a fallback topic sends subscriptions to the real topic again, in ms. */
 const HAND_OVER_RETRY_MS = 1000;
 /** Maximum delay of a Node.js timer. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface TopicActorDeps {
   readonly cluster: ActorCalls;
@@ -102,6 +102,8 @@ export class TopicActor implements VirtualActor {
   #unsubscribeTopology: (() => void) | undefined;
   #searchTimer: Timer | undefined;
   #handOverTimer: Timer | undefined;
+  /** Requests wait only for the first attempt. Otherwise one refused subscription would block the topic. */
+  #endFirstHandOver: (() => void) | undefined;
 
   constructor(topic: string, deps: TopicActorDeps) {
     this.#topic = topic;
@@ -120,10 +122,8 @@ export class TopicActor implements VirtualActor {
     if (message instanceof UnsubscribeRequest) return this.#unsubscribe(ctx, message.subscriber);
     if (message instanceof NotifyAboutFailingSubscribersRequest) return this.#removeFailing(ctx, message);
     if (message instanceof DeadLetterResponse) return this.#onDeadLetter(message);
-    if (message instanceof ClusterTopology) {
-      this.#handOverLater(ctx, 0);
+    if (message instanceof ClusterTopology)
       return this.#removePids(({ address }) => message.left.some((member) => addressOf(member) === address));
-    }
     if (message instanceof HandOver) return this.#handOver(ctx);
     if (message instanceof SearchGone) return this.#searchGone(ctx);
     if (message instanceof Started) return this.#start(ctx);
@@ -136,7 +136,11 @@ export class TopicActor implements VirtualActor {
 
   async #start(ctx: Context): Promise<void> {
     const { system, self } = ctx;
-    this.#unsubscribeTopology = system.eventStream.subscribe(ClusterTopology, (topology) => system.root.send(self, topology));
+    this.#unsubscribeTopology = system.eventStream.subscribe(ClusterTopology, (topology) => {
+      // Not through the mailbox, because the next message of a publisher already goes to the real topic.
+      this.#handOverLater(ctx, 0);
+      system.root.send(self, topology);
+    });
     let subscribers: readonly Subscriber[];
     try {
       subscribers = await this.#deps.store.load(this.#topic);
@@ -161,6 +165,7 @@ export class TopicActor implements VirtualActor {
     this.#unsubscribeTopology?.();
     this.#searchTimer?.cancel();
     this.#handOverTimer?.cancel();
+    this.#endFirstHandOver?.();
     for (const key of this.#subscribers.keys()) this.#remove(key);
   }
 
@@ -219,6 +224,7 @@ export class TopicActor implements VirtualActor {
 
   #handOverLater({ self, system }: Context, delayMs: number): void {
     if (!this.#isReplaced || this.#subscribers.size === 0) return;
+    this.#endFirstHandOver ??= this.#deps.hosts.beginHandOver(this.#topic);
     this.#handOverTimer ??= system.nodeClock.setTimer(() => system.root.send(self, new HandOver()), delayMs);
     this.#handOverTimer.unref();
   }
@@ -230,6 +236,7 @@ export class TopicActor implements VirtualActor {
       if (!(reply instanceof SubscribeResponse)) break;
       this.#remove(key);
     }
+    this.#endFirstHandOver?.();
     this.#handOverTimer = undefined;
     this.#handOverLater(ctx, HAND_OVER_RETRY_MS);
   }

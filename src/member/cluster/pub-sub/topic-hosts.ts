@@ -1,5 +1,10 @@
+import { deferred } from '../../../common/waiting.ts';
 import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
 import type { Member } from '../members/member.ts';
+
+/** What to do if no member hosts topics. */
+export const NO_TOPIC_HOSTS =
+  'start the C# or Go members. If the cluster has none, set memberships[].hostTopics (library: hostTopics) to true in a process without role: client';
 
 /**
  * Decides where topics run (docs/pub-sub.md#who-hosts-topics). C# and Go members can keep subscribers in a store that this process cannot
@@ -10,6 +15,7 @@ export class TopicHosts {
   /** The kind that this process hosts if it is a member. */
   readonly hostedKind: string;
   #usesFallback: boolean;
+  readonly #handOvers = new Map<string, Promise<void>>();
 
   /** @param hostTopics see `ClusterOptions.hostTopics` */
   constructor(hostTopics: boolean | undefined) {
@@ -25,6 +31,21 @@ export class TopicHosts {
   /** The kind to call. */
   get kind(): string {
     return this.#usesFallback ? FALLBACK_TOPIC_KIND : TOPIC_KIND;
+  }
+
+  /** Resolves when the fallback topic in this process has sent its subscriptions to the real topic. Undefined if there is no such wait. */
+  handOverOf(topic: string): Promise<void> | undefined {
+    return this.#handOvers.get(topic);
+  }
+
+  /** @returns a function that ends the wait of `handOverOf` */
+  beginHandOver(topic: string): () => void {
+    const { promise, resolve } = deferred();
+    this.#handOvers.set(topic, promise);
+    return () => {
+      this.#handOvers.delete(topic);
+      resolve();
+    };
   }
 
   update(members: readonly Member[]): void {

@@ -26,7 +26,7 @@ describe('a new member', { concurrency: 3 }, () => {
     await peer.ready;
     return peer;
   };
-  const refusal = (lookup: LookupName) => ({ code: 'CONFIG_INVALID', message: new RegExp(`set it to ${lookup}`) });
+  const refusal = (lookup: LookupName) => ({ code: 'CONFIG_INVALID', message: new RegExp(`lookup ${lookup}, not \\S+: remove [^,]*$`) });
 
   for (const [theirs, wrong] of [
     ['partition-identity', 'partition-activator'],

@@ -4,7 +4,7 @@ import { after, describe, it } from 'node:test';
 import { silentLogger } from '../../../../src/common/logger.ts';
 import { eventually, freePort } from '../../../../src/kit/testkit/index.ts';
 import { EncodedMessage } from '../../../../src/member/actor/index.ts';
-import { Cluster, type ClusterKind } from '../../../../src/member/cluster/index.ts';
+import { Cluster, type ClusterKind, ClusterTopology } from '../../../../src/member/cluster/index.ts';
 import { PubSubBatch, SubscribeRequest } from '../../../../src/member/dialects/index.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
 import { HELLO_TYPES, hello } from '../../remote/nodes.ts';
@@ -38,12 +38,33 @@ describe('who hosts topics', { concurrency: true }, () => {
       }
       await eventually(publishToAll, LIMIT);
 
+      // Both publish at the moment when they see the host. The one with the fallback topic must wait until the subscriptions have moved.
+      const early: Promise<unknown>[] = [];
+      received.clear();
+      for (const each of [member, other]) {
+        const own = TOPICS.filter((topic) => each.ownerOf(topic, 'protogate-topic') === each.address);
+        const unsubscribe = each.system.eventStream.subscribe(ClusterTopology, () => {
+          if (each.pubSub.usesFallback) return;
+          unsubscribe();
+          queueMicrotask(() => early.push(...own.map((topic) => each.pubSub.publish(topic, hello('a'), LIMIT))));
+        });
+      }
       const host = await testCluster.join({ hostTopics: true });
+      await eventually(() => early.length === TOPICS.length, LIMIT);
+      await Promise.all(early);
+      await eventually(
+        () =>
+          assert.deepEqual(
+            TOPICS.filter((topic) => !received.has(topic)),
+            [],
+          ),
+        { timeoutMs: 10_000 },
+      );
       await eventually(publishToAll, LIMIT);
       for (const topic of TOPICS) assert.equal((await member.get(topic, 'prototopic')).pid?.address, host.address);
 
       await host.leave();
-      await assert.rejects(member.pubSub.publish('t0', hello('a')), { code: 'NO_SUCH_KIND', message: /hostTopics/ });
+      await assert.rejects(member.pubSub.publish('t0', hello('a')), { code: 'NO_SUCH_KIND', message: /hostTopics.* without role: client/ });
       await assert.rejects(
         member.pubSub.subscribe('t0', () => {}),
         { code: 'NO_SUCH_KIND' },
