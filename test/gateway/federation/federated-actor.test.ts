@@ -23,7 +23,7 @@ function pathWith(maxBytes: number): CallPath {
 it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
   const errors: unknown[] = [];
   const kind = {
-    home: { name: 'Counter', known: () => ({}), request: () => new Promise(() => {}) },
+    home: { name: 'Counter', known: () => ({}), requireFullName: () => 'Counter', membership: { request: () => new Promise(() => {}) } },
     entry: 'Counter',
     translation: { request: (request: EncodedMessage) => ({ request }), error: (error: unknown) => errors.push(error) },
     timeoutMs: 1000,

@@ -7,7 +7,7 @@ import { MicroService } from '../../../src/gateway/nats-api/service.ts';
 import { CallTable } from '../../../src/gateway/telemetry/call-table.ts';
 import { resolveIn } from '../kinds.ts';
 
-const hosted = (kind: string, membership: string): KindInfo => ({ kind, membership, members: [], offeredIn: [], methods: [] });
+const hosted = (kind: string, membership: string): KindInfo => ({ kind, membership, members: ['h:1'], offeredIn: [], methods: [] });
 
 it('many requests for statistics in a short time cost as much as one', () => {
   const handlers = new Map<string, (message: Message) => void>();
