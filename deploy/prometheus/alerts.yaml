@@ -121,7 +121,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Messages of the stream {{ $labels.stream }} cannot be handled"
-          description: They are now dead letters. Remove the cause, then use "protogate dlq replay". If the stream has no deadLetter, the messages are lost.
+          description: They are now dead letters. Remove the cause, then use "protogate dlq replay". If the stream has deadLetter.drop, they are lost instead.
 
       - alert: ProtogateMessagesRefused
         expr: increase(protogate_remote_refused_total[10m]) > 0

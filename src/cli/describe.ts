@@ -37,8 +37,8 @@ export function addDescribe(program: Command, context: CliContext): void {
 }
 
 function factsOf(info: KindDescription): string[] {
-  const { kind, membership, service, members } = info;
-  const facts = { membership, service, members: members.join(', '), 'offered in': offersOf(info) };
+  const { kind, membership, service, members, outage } = info;
+  const facts = { membership, service, members: members.join(', '), 'offered in': offersOf(info), outage };
   return [kind, ...Object.entries(facts).flatMap(([name, value]) => (value ? `  ${name}: ${value}` : []))].map(printable);
 }
 

@@ -123,13 +123,14 @@ export function identityHeader(identity: string, others: Readonly<Record<string,
   return identity === '_' && !isSet ? { 'grain-identity': '_' } : {};
 }
 
-function toProtogateError({ url, source }: GatewayAddress, status: number, body: string): ProtogateError {
+function toProtogateError({ url, source, token }: GatewayAddress, status: number, body: string): ProtogateError {
   try {
     const { code, message, retryable, outcome } = JSON.parse(body);
     // The message is for users of the HTTP API. Here, an option sets the header.
     const text = String(message).replace(/the header Grain-Membership:?/, '--membership');
     if (isApiErrorCode(code)) {
-      const error = new ReturnedError(code, text, { retryable: retryable === true });
+      const hint = code === 'DENIED' && token === undefined ? '; if the gateway needs a token, set PROTOGATE_TOKEN' : '';
+      const error = new ReturnedError(code, text + hint, { retryable: retryable === true });
       return outcome === 'not-applied' ? notApplied(error) : error;
     }
   } catch {

@@ -287,7 +287,7 @@ class Gateway implements RunningGateway {
       tls: http.tls && this.#certificates.of(http.tls),
       origins: http.cors?.origins,
       clusters: this.clusters,
-      describeKind: (kind) => this.#catalog.describe(kind, this.#config.nats?.prefix),
+      describeKind: (kind) => this.#outages.addTo(this.#catalog.describe(kind, this.#config.nats?.prefix)),
       status: () => this.status(),
       doctor: () => this.doctor(),
       registry: withProcessMetrics(this.#registry),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
+import { ProtogateError } from '../../src/common/errors.ts';
 import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
 import { exampleOf } from '../../src/gateway/transcode/example.ts';
 import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
@@ -38,6 +39,18 @@ it('protogate describe prints a kind, and commands to copy', async () => {
     `  curl ${url}/v1/grains/Echo/ID/Say -H 'Content-Type: application/json' -d '${body}'`,
     '',
   ]);
+});
+
+it('protogate describe prints the outage, and DENIED without a token says how to pass one', async (t) => {
+  const closed = await startHttpApi({
+    describeKind: (kind) => {
+      if (kind !== 'Echo') throw new ProtogateError('DENIED', 'no rule allows this');
+      return catalog.describe(kind, 'grain').map((info) => ({ ...info, outage: 'no member replies' }));
+    },
+  });
+  t.after(() => closed.http.close());
+  assert.match((await run(['describe', 'Echo', '--url', closed.url])).stdout, /^ {2}outage: no member replies$/m);
+  assert.match((await run(['describe', 'Cart', '--url', closed.url])).stderr, /DENIED: .*set PROTOGATE_TOKEN$/m);
 });
 
 it('protogate describe names the membership if several host the kind, and hides the token', async () => {

@@ -72,11 +72,12 @@ describe('the health of a gateway', { concurrency: true }, () => {
         kinds.map(({ kind, members, outage }) => [kind, members.length, outage]),
         [['Failing', 1, undefined], ...names.map((name) => [name, 0, `no member hosts the kind ${name}`])],
       );
-      assert.equal((await get(gateway, '/v1/kinds/Hello')).status, 200);
+      assert.equal((await read<KindInfo[]>(gateway, '/v1/kinds/Hello'))[0]?.outage, 'no member hosts the kind Hello');
     };
     await expectMissing();
     const host = await own.join('home', { kinds: names.map((name) => ({ names: name, create: () => ({ receive: echo }) })) });
     await expectOutages(gateway, []);
+    assert.equal(outageOf(gateway, 'shop.Slow'), 'no member hosts the kind shop.Slow; did you mean Slow?');
     await host.leave();
     await expectMissing();
     await assert.rejects(CounterClient.of(await own.join('callers', CLIENT), 'a').current(), { reason: 'UNREACHABLE' });
@@ -94,18 +95,20 @@ describe('the health of a gateway', { concurrency: true }, () => {
     await expectOutages(gateway, []);
     assert.equal(await increment(), 503);
     await expectOutages(gateway, ['program hello.Counter']);
+    assert.match(outagesOf(gateway.status())[0]!.detail, / on counter\.a\.Increment$/);
     // An identity can choose a subject without a subscriber, so this is not a reason for free attempts.
     assert.equal(outageOf(gateway, 'Counter'), undefined);
 
     const program = await own.connect();
-    program.subscribe('counter.>', { callback: (_, request) => void request.respond('{"state":1,"message":{}}') });
+    program.subscribe('counter.>', { callback: (_, request) => void request.respond(`{"state":"${'x'.repeat(1500)}","message":{}}`) });
     await program.flush();
     assert.equal(await increment(), 200);
     assert.notEqual(await increment('ü'.repeat(200)), 200);
     await expectOutages(gateway, []);
 
     const { streams } = await rig.nats.jetstreamManager();
-    await streams.update('KV_counters', { max_bytes: 1, discard: 'new' as DiscardPolicy });
+    // Small values still fit.
+    await streams.update('KV_counters', { max_bytes: 2500, discard: 'new' as DiscardPolicy });
     assert.equal(await increment('b'), 503);
     await expectOutages(gateway, ['kind hello.Counter', 'store bucket/counters']);
     await streams.update('KV_counters', { max_bytes: -1 });
@@ -137,6 +140,8 @@ describe('the health of a gateway', { concurrency: true }, () => {
     for (const subject of ['A', 'B']) await rig.nats.jetstream().publish(subject, '{}');
     for (const gateway of gateways) await expectOutages(gateway, ['stream A/d', 'stream B/d']);
     assert.match(outagesOf(gateways[1]!.status())[0]!.detail, /^no progress for more than .*, and 1 message waits$/);
+    const { checks } = await read<DoctorReport>(first, '/v1/doctor');
+    assert.match(checks.find(({ code }) => code === 'PG404')?.remedy ?? '', /"messages wait"/);
     replies = true;
     for (const gateway of gateways) await expectOutages(gateway, []);
   });
@@ -166,5 +171,12 @@ describe('the health of a gateway', { concurrency: true }, () => {
     faults.fails = () => false;
     await eventually(() => assert.equal(outageOf(gateway, 'Counter'), undefined), PATIENT);
     assert.equal((await call(gateway, 'Counter/a/Increment')).status, 200);
+
+    // The store is nearly full.
+    faults.fails = (_, { kind }, bytes) => bytes > (kind === '$probe' ? 20 : 0);
+    assert.notEqual((await call(gateway, 'Counter/a/Increment')).status, 200);
+    await expectOutages(gateway, ['store host']);
+    faults.fails = () => false;
+    await expectOutages(gateway, []);
   });
 });

@@ -58,13 +58,13 @@ export function noHeaders(contentType: ContentType): CallHeaders {
  * a header for the actor are joined.
  *
  * @param fixed the format of the body, if configured. `Content-Type` is ignored then, because legacy clients send arbitrary values
- * @param ignoreAccept if `Accept` contains no supported format, use the format of the body instead of throwing
+ * @param isStream ignores `Grain-Resend`, because a stream delivers at least once. With this or `fixed`, an unsupported `Accept` is ignored too
  * @throws ProtogateError BAD_REQUEST naming the invalid header
  */
 export function readCallHeaders(
   headers: Iterable<readonly [name: string, values: readonly string[]]>,
   fixed?: ContentType,
-  ignoreAccept = fixed !== undefined,
+  isStream = false,
 ): CallHeaders {
   let membership: string | undefined;
   let identity: string | undefined;
@@ -95,7 +95,7 @@ export function readCallHeaders(
           timeout = onlyValue(name, value, timeout);
           break;
         case 'grain-resend':
-          resend = onlyValue(name, value, resend);
+          if (!isStream) resend = onlyValue(name, value, resend);
           break;
         case 'content-type':
           if (fixed === undefined) type = onlyValue(name, value, type);
@@ -136,7 +136,7 @@ export function readCallHeaders(
     timeoutMs: timeout === undefined ? undefined : parseCallTimeout(timeout),
     resend: resend === undefined ? undefined : parseResend(resend),
     contentType,
-    accept: accept === undefined ? contentType : acceptOf(accept, contentType, ignoreAccept),
+    accept: accept === undefined ? contentType : acceptOf(accept, contentType, isStream || fixed !== undefined),
     traceparent,
     passedOn,
   };

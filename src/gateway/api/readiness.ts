@@ -3,6 +3,8 @@ export interface PartStatus {
   readonly ready: boolean;
   /** One readable line: why the part is not ready, or what it is connected to. */
   readonly detail: string;
+  /** What to do, if the cause has a remedy of its own. */
+  readonly remedy?: string;
   /** True if the part will be ready as soon as the pod of this gateway is ready. */
   readonly waitsForPod?: true;
   /** True if only streams are not ready. They are in `dependencies` too. */
@@ -24,6 +26,8 @@ export interface DependencyStatus {
   readonly ready: boolean;
   /** One readable line: why it is not available. Empty while it is. */
   readonly detail: string;
+  /** What to do, if the cause has a remedy of its own. */
+  readonly remedy?: string;
 }
 
 /** @param problem undefined if the dependency is available */

@@ -127,7 +127,8 @@ function allow({ subjects, route }: Calls, { prefix }: Pick<NatsConfig, 'prefix'
   const opensApi = subjects.overlaps(SubjectPattern.parse(`${prefix}.>`));
   const [kind, method] = opensApi ? [constantOf(route.kind), calledBy(route)?.method] : [];
   const advice = addRules({ door: 'nats', subject: subjects.text, ...(kind && { kinds: [kind] }), ...(method && { allow: [method] }) });
-  return opensApi ? `${advice} (it allows these calls for NATS callers too, unless the stream gets a narrower filter)` : advice;
+  if (opensApi) return `${advice} (it allows these calls for NATS callers too, unless the stream gets a narrower filter)`;
+  return `${advice} (it does not allow calls on ${prefix}.>; NATS callers need a rule for those subjects too)`;
 }
 
 /** Finds methods that no kind of the rule has. Ignores rules with a kind that the schemas do not define. */

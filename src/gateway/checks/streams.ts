@@ -8,7 +8,7 @@ import { findSchemaProblems } from './route-schemas.ts';
 import { findTargetProblems } from './routes.ts';
 
 /** Keys of a route that a stream does not support, with the reason. */
-const UNSUPPORTED: Readonly<Partial<Record<keyof RouteConfig, string>>> = {
+export const UNSUPPORTED: Readonly<Partial<Record<keyof RouteConfig, string>>> = {
   rate: 'use maxInFlight of the stream',
   inFlight: 'use maxInFlight of the stream',
   from: 'messages come from the stream',

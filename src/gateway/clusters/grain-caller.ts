@@ -99,7 +99,7 @@ export class GrainCaller implements Clusters {
   }
 
   kinds(): readonly KindInfo[] {
-    return this.#outages.kinds();
+    return this.#outages.addTo(this.#catalog.kinds());
   }
 
   members(): readonly MemberInfo[] {

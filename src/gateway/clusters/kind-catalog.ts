@@ -206,6 +206,11 @@ export class KindCatalog {
     return { message: didYouMean(nearestKind(name, hosted)) };
   }
 
+  /** Says that no member hosts a kind. Unlike `hint`, it is fast enough for each message: it finds only a kind with another package, or none. */
+  noHostOf(name: string, only: string | undefined): string {
+    return `no member hosts the kind ${name}${didYouMean(this.named(shortNameOf(name), only)[0]?.kind)}`;
+  }
+
   kinds(): readonly KindInfo[] {
     const offers = this.#offers();
     const hosted = this.memberships.flatMap((membership) =>

@@ -342,7 +342,7 @@ export class Membership {
     if (!isClusterDialect(this.dialect)) cluster.remote.guard.checkBodies((message) => transcoder.check(message));
     const { eventStream } = cluster.system;
     eventStream.subscribe(MultipleActivations, ({ kind }) => this.#countMultipleActivations(kind));
-    eventStream.subscribe(SaveFailed, ({ kind }) => void this.#deps.stores?.of(this.name, kind)?.suspect());
+    eventStream.subscribe(SaveFailed, ({ kind, bytes }) => void this.#deps.stores?.of(this.name, kind)?.suspect(bytes));
     eventStream.subscribe(ClusterTopology, (topology) => this.#rejoin.uses(cluster) && this.#onTopology(topology));
     eventStream.subscribe(ClientChanged, () => this.#watchers.emit());
     return cluster;

@@ -33,7 +33,7 @@ export class Outages {
     if (name === undefined) return whyNotJoined(candidates.slice(0, 1)) ?? (topic === undefined ? undefined : whyNoTopics(candidates[0]!));
     try {
       const found = this.#catalog.find(name, only);
-      return found === undefined ? (whyNotJoined(candidates) ?? `no member hosts the kind ${name}`) : this.ofHosted(found);
+      return found === undefined ? (whyNotJoined(candidates) ?? this.#catalog.noHostOf(name, only)) : this.ofHosted(found);
     } catch (error) {
       if (error instanceof AmbiguousKind) return error.message;
       throw error;
@@ -50,9 +50,9 @@ export class Outages {
     return this.#stores.of(name, kind)?.problem;
   }
 
-  /** The kinds of `KindCatalog.kinds`, each with its outage. */
-  kinds(): readonly KindInfo[] {
-    return this.#catalog.kinds().map((info) => {
+  /** Adds its outage to each kind. */
+  addTo<Info extends KindInfo>(kinds: readonly Info[]): readonly Info[] {
+    return kinds.map((info) => {
       const outage = this.of({ kind: info.kind, membership: info.membership || undefined });
       return outage === undefined ? info : { outage, ...info };
     });

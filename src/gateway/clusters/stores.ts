@@ -6,7 +6,9 @@ import { NEW, type Persistence, type StateKey } from '../../member/state/index.t
 
 /** No caller can reach this key, because kinds that begin with `$` have no actors. */
 const PROBE_KEY: StateKey = { kind: '$probe', identity: 'gateway' };
-const PROBE_STATE = new TextEncoder().encode('{}');
+/** Each size has fewer digits. So if one gateway cannot store a size, the probes of the others fail too. */
+const MIN_PROBE_BYTES = 16;
+const MAX_PROBE_BYTES = 64 * 1024 ** 2;
 /** Pause between two probes, in ms. */
 const PROBE_INTERVAL_MS = 2000;
 /** A store of the user may never reply. */
@@ -60,7 +62,7 @@ export class Stores {
 
 /**
  * Finds out whether a store can be used. Only its own requests with a fixed key decide this, because the key or the state of an actor can be the
- * cause of an error. It usually only reads. After a failed call it also writes, until a write has succeeded.
+ * cause of an error. It usually only reads. After a failed call it also writes, until a write of the failed size has succeeded.
  */
 export class StoreProbe {
   readonly name: string;
@@ -70,6 +72,8 @@ export class StoreProbe {
   #wasProbed = false;
   #failure: string | undefined;
   #mustWrite = false;
+  /** Size of the largest failed save that is not yet noted in the store. */
+  #failedBytes = 0;
   /** In ms of `performance.now`. */
   #nextWriteMs = 0;
   #running: Promise<void> | undefined;
@@ -88,9 +92,18 @@ export class StoreProbe {
     return this.#wasProbed ? this.#failure : `the store ${this.name} has not replied yet`;
   }
 
-  /** Call it after an error that the store may have caused. Resolves when the probe in progress has ended, if there is one. Never rejects. */
-  async suspect(): Promise<void> {
+  /**
+   * Call it after an error that the store may have caused. Resolves when the probe in progress has ended, if there is one. Never rejects.
+   * @param bytes size of the failed save. A full store can still take a smaller value
+   */
+  async suspect(bytes = 0): Promise<void> {
     this.#mustWrite = true;
+    this.#failedBytes = Math.min(Math.max(this.#failedBytes, bytes), MAX_PROBE_BYTES);
+    if (bytes > 0 && this.#failure === undefined) {
+      // Without a pause, because messages of streams use up their attempts until the outage is known.
+      await this.#running;
+      return this.run();
+    }
     await (performance.now() < this.#nextWriteMs ? this.#running : this.run());
   }
 
@@ -118,17 +131,33 @@ export class StoreProbe {
     this.#wasProbed = true;
   }
 
-  async #use(store: Persistence, signal: AbortSignal): Promise<void> {
+  /** The key contains the size that must fit, until it has fitted. So all gateways learn it, also those that do not run the actor. */
+  async #use(store: Persistence, signal: AbortSignal, retries = 2): Promise<void> {
     if (this.#mustWrite) this.#nextWriteMs = performance.now() + PROBE_INTERVAL_MS;
     const stored = await store.load(PROBE_KEY, signal);
-    if (!this.#mustWrite) return;
+    const noted = Math.min(Number(new TextDecoder().decode(stored?.state)) || 0, MAX_PROBE_BYTES);
+    if (!this.#mustWrite && noted <= 0) return;
+    const bytes = Math.max(noted, this.#failedBytes);
+    let version = stored?.version ?? NEW;
+    const save = async (size: number) => {
+      version = await store.save(PROBE_KEY, new TextEncoder().encode(String(bytes).padEnd(size)), version, signal);
+    };
     try {
-      await store.delete(PROBE_KEY, await store.save(PROBE_KEY, PROBE_STATE, stored?.version ?? NEW, signal), signal);
+      if (bytes === 0 || bytes > noted) await save(MIN_PROBE_BYTES);
+      if (this.#failedBytes <= bytes) this.#failedBytes = 0;
+      // The limit for one value is not an outage.
+      if (bytes > 0) await save(bytes).catch((error: unknown) => hasCode(error, 'TOO_LARGE') || Promise.reject(error));
+      await store.delete(PROBE_KEY, version, signal);
     } catch (error) {
-      // A conflict proves that another gateway has just written the key.
-      if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
+      if (!hasCode(error, 'STATE_CONFLICT')) throw error;
+      // Another gateway has just written the key, perhaps with a size that does not fit.
+      if (retries > 0) return this.#use(store, signal, retries - 1);
     }
     signal.throwIfAborted();
-    this.#mustWrite = false;
+    this.#mustWrite = this.#failedBytes > 0;
   }
+}
+
+function hasCode(error: unknown, code: ProtogateError['code']): boolean {
+  return error instanceof ProtogateError && error.code === code;
 }

@@ -19,6 +19,7 @@ import { JSON_NUMBER, NumberText } from '../../common/number-text.ts';
 import { type Interpolation, interpolate } from './interpolation.ts';
 import { formatPath, type Path } from './path.ts';
 import { ConfigError, type ConfigProblem, formatProblem, type Origin } from './problem.ts';
+import { configShape, shapeAt } from './shape.ts';
 
 /** Mappings, lists and scalars as written, before any check. Only the `body` of a route can contain a `NumberText`. */
 export type Tree = string | number | NumberText | boolean | null | Tree[] | { [key: string]: Tree };
@@ -174,7 +175,7 @@ class TreeReader {
 
   #text(written: string, path: Path): string | undefined {
     try {
-      const filled = this.#interpolation.fill(written);
+      const filled = this.#interpolation.fill(written, () => shapeAt(configShape(), path)?.writeOnly === true);
       if (filled !== '' || written === '') return filled;
       // An access rule without one of its conditions would allow more calls.
       return path[0] === 'access' ? this.#report(path, 'is empty: set the environment variable') : undefined;

@@ -15,7 +15,7 @@ export interface Interpolation {
   /** The text with a placeholder for each reference. Line numbers do not change. */
   readonly text: string;
   /** Replaces the placeholders by values. @throws Error if a variable is not set */
-  fill(scalar: string): string;
+  fill(scalar: string, isSecret?: () => boolean): string;
   /** Replaces the placeholders by the original text, for messages. */
   restore(scalar: string): string;
 }
@@ -32,13 +32,15 @@ export function interpolate(source: string, env: Readonly<Record<string, string 
   return {
     text,
     restore: (scalar) => each(scalar, (reference) => reference.written),
-    fill(scalar) {
+    fill(scalar, isSecret) {
       if (scalar.includes('${')) throw new Error(`has \${ without NAME} or NAME:-default}; write $\${ for a literal \${`);
       return each(scalar, ({ written, name, fallback }) => {
         if (name === undefined) return written === '$${' ? '${' : written;
         const value = env[name] === '' && fallback !== undefined ? fallback : (env[name] ?? fallback);
-        if (value === undefined) throw new Error(`environment variable ${name} is not set; write \${${name}:-default} to add a default`);
-        return value;
+        if (value !== undefined) return value;
+        // Others could guess the default of a secret.
+        const remedy = isSecret?.() ? 'set the variable' : `set it, or write \${${name}:-default} to add a default`;
+        throw new Error(`environment variable ${name} is not set; ${remedy}`);
       });
     },
   };

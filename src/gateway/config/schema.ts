@@ -294,7 +294,7 @@ const stream = z.strictObject({
   stream: streamName().describe('JetStream stream to consume; must exist'),
   durable: streamName().describe('Durable consumer; all gateways that use it share the messages; created if missing'),
   filter: text().describe('Subjects to consume; default: route.subject, else all subjects of the stream').exactOptional(),
-  route: route.describe('Target of the messages; has the keys of routes[], except from, rate, inFlight and errorReplies'),
+  route: route.describe('Target of the messages; has the keys of routes[], except from, rate, inFlight, errorReplies and resend'),
   ordered: z
     .enum(['key'])
     .describe('key = handle the messages of one identity in order; only one gateway consumes at a time')

@@ -4,10 +4,10 @@ import type { Check, Finding, Subject } from './check.ts';
 import { canHostKinds } from './role.ts';
 
 const REMEDIES: Readonly<Record<DependencyStatus['type'], string>> = {
-  kind: 'start the members that host the kind, or correct the configuration',
+  kind: 'correct the name, or start the members that host the kind',
   store: 'start its server, and check its limits and the permissions of the gateway',
   program: 'start the program, and check its subject',
-  stream: 'see the other findings, and the errors of its calls in the log',
+  stream: 'correct the stream or its durable, and check the connection to NATS',
 };
 
 export const dependencyChecks: readonly Check[] = [
@@ -18,10 +18,10 @@ function findOutages(subject: Subject): readonly Finding[] {
   if (subject.dependencies === undefined) return findUnhosted(subject);
   return subject.dependencies
     .filter(({ ready }) => !ready)
-    .map(({ type, name, membership, detail }) => ({
+    .map(({ type, name, membership, detail, remedy = REMEDIES[type] }) => ({
       status: 'error',
       title: type === 'kind' || type === 'store' ? detail : `${type} ${name}: ${detail}`,
-      remedy: REMEDIES[type],
+      remedy,
       ...(membership !== undefined && { membership }),
     }));
 }
@@ -33,6 +33,6 @@ function findUnhosted({ config, catalog, schemas }: Subject): readonly Finding[]
     const service = schemas.current.findService(named.kind);
     const isKnown = catalog.candidates(named.membership).every(({ name, cluster }) => cluster.joined && !canHostKinds(config, name));
     if (!isKnown || service === undefined || programs.includes(service) || catalog.hostsOf(named).length > 0) return [];
-    return { status: 'warning', title: `no member hosts the kind ${named.kind} (${named.key})`, remedy: REMEDIES.kind };
+    return { status: 'warning', title: `${catalog.noHostOf(named.kind, named.membership)} (${named.key})`, remedy: REMEDIES.kind };
   });
 }

@@ -114,9 +114,10 @@ function forEachStream(examine: StreamCheck): Check['run'] {
   };
 }
 
-async function examineStream(manager: JetStreamManager, { stream }: StreamConfig): Promise<readonly Finding[]> {
+async function examineStream(manager: JetStreamManager, config: StreamConfig): Promise<readonly Finding[]> {
+  const { stream } = config;
   try {
-    const { storage, replicas, losses } = durabilityOf(await findStream(manager, stream));
+    const { storage, replicas, losses } = durabilityOf(await findStream(manager, stream, filterOf(config)));
     const title = `${stream}: storage ${storage}, ${replicas} ${replicas === 1 ? 'replica' : 'replicas'}`;
     if (storage === 'file' || replicas > 1) return [{ status: 'info', title, detail: losses.join('; ') }];
     return [

@@ -18,18 +18,18 @@ export function isCallerHeader(name: string): boolean {
 }
 
 /** Like `readCallHeaders`, for a NATS message. @throws ProtogateError BAD_REQUEST, also if the headers could not be decoded */
-export function readMessageHeaders(headers: Headers, fixed?: ContentType, ignoreAccept?: boolean): CallHeaders {
+export function readMessageHeaders(headers: Headers, fixed?: ContentType, isStream?: boolean): CallHeaders {
   const problem = headerProblem(headers);
   if (problem !== undefined) throw new ProtogateError('BAD_REQUEST', problem);
-  const read = (headers.has(KIND_HEADER) ? readGatewayHeaders : readCallHeaders)(headers, fixed, ignoreAccept);
+  const read = (headers.has(KIND_HEADER) ? readGatewayHeaders : readCallHeaders)(headers, fixed, isStream);
   for (const name in read.passedOn) checkHeaderValue(headers, name, read.passedOn[name]);
   return read;
 }
 
-function readGatewayHeaders(headers: Headers, fixed?: ContentType, ignoreAccept?: boolean): CallHeaders {
+function readGatewayHeaders(headers: Headers, fixed?: ContentType, isStream?: boolean): CallHeaders {
   const all = [...headers];
   const ofCall = all.filter(([name]) => !OF_SENDER.test(name));
   // The caller is a member of another cluster. Its headers have any names, and they must not change.
   const passedOn = Object.fromEntries(all.filter(([name]) => isCallerHeader(name)).map(([name, values]) => [name, values.join(', ')]));
-  return { ...readCallHeaders(ofCall, fixed, ignoreAccept), passedOn, isFromGateway: true };
+  return { ...readCallHeaders(ofCall, fixed, isStream), passedOn, isFromGateway: true };
 }

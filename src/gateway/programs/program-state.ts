@@ -1,7 +1,7 @@
 import type { ByteBudget } from '../../common/byte-budget.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import { NEW, type Persistence, type StateKey } from '../../member/state/index.ts';
-import { conflict } from '../../member/state/persistence.ts';
+import { conflict, spaceOf } from '../../member/state/persistence.ts';
 import { nameOf } from '../../member/state/state-key.ts';
 import { parseJson } from '../transcode/json-text.ts';
 
@@ -9,7 +9,8 @@ import { parseJson } from '../transcode/json-text.ts';
 export interface StateStore {
   /** A function, because the gateway connects to NATS after it has created its kinds. */
   readonly store: () => Persistence;
-  readonly onSaveFailed: () => void;
+  /** @param bytes see `SaveFailed` */
+  readonly onSaveFailed: (bytes: number) => void;
   /** The store deletes a state this long after its last change, in ms. Undefined = never. */
   readonly ttlMs: number | undefined;
   /** Limits the memory of the states that activations keep between their calls. */
@@ -58,7 +59,8 @@ export class ProgramState {
    */
   replace(snapshot: Snapshot, json: Uint8Array | null): Promise<void> {
     return this.#replace(snapshot, json).catch((error: unknown) => {
-      if (error instanceof ProtogateError && error.code === 'UNREACHABLE') this.#shared.onSaveFailed();
+      if (error instanceof ProtogateError && error.code === 'UNREACHABLE')
+        this.#shared.onSaveFailed(json === null ? 0 : spaceOf(this.#key, json));
       throw error;
     });
   }

@@ -79,6 +79,7 @@ export class Program {
   readonly #entry: string;
   /** In ms of `performance.now`. */
   #noSubscriberUntilMs = 0;
+  #unsubscribed = '';
 
   constructor(options: ProgramOptions) {
     const { config, cluster, limits } = options;
@@ -92,7 +93,8 @@ export class Program {
 
   /** Set after a request without a subscriber, until the next reply. A probe is not possible, because it would call the program. */
   get problem(): string | undefined {
-    return performance.now() < this.#noSubscriberUntilMs ? `the last request to ${this.#subject.text} found no subscriber` : undefined;
+    if (performance.now() >= this.#noSubscriberUntilMs) return undefined;
+    return `the last request to ${this.#subject.text} found no subscriber on ${this.#unsubscribed}`;
   }
 
   /** Must be fast, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
@@ -172,8 +174,10 @@ export class Program {
     call.copies++;
     const release = (result: unknown) => {
       if (isNotApplied(result)) call.copies--;
-      if (result instanceof NoSubscriber) this.#noSubscriberUntilMs = performance.now() + NO_SUBSCRIBER_MS;
-      else if (!(result instanceof Error)) this.#noSubscriberUntilMs = 0;
+      if (result instanceof NoSubscriber) {
+        this.#noSubscriberUntilMs = performance.now() + NO_SUBSCRIBER_MS;
+        this.#unsubscribed = call.subject;
+      } else if (!(result instanceof Error)) this.#noSubscriberUntilMs = 0;
       this.#requests.release(permit);
     };
     replied.then(release, release);

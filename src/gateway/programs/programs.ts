@@ -124,7 +124,7 @@ export class Programs implements KindSource {
     const { state } = entry;
     const states = state && {
       store: () => this.#stores.get(state.bucket)!,
-      onSaveFailed: () => void stores.of(entry.in, name)?.suspect(),
+      onSaveFailed: (bytes: number) => void stores.of(entry.in, name)?.suspect(bytes),
       ttlMs: state.ttl,
       memory: this.#memory,
     };

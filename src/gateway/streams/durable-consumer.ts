@@ -42,7 +42,7 @@ const FILTER_NOT_IN_STREAM = 10093;
  *   reply
  */
 export async function openDurable(manager: JetStreamManager, options: DurableOptions): Promise<Durable> {
-  const stream = await findStream(manager, options.stream);
+  const stream = await findStream(manager, options.stream, options.filter);
   if (!canMatch(stream, options) && !(await hasMessages(manager, options)))
     throw new ProtogateError('CONFIG_INVALID', noMatch(stream, options));
   const consumer = await findOrCreate(manager, coversStream(stream, options.filter) ? { ...options, filter: '>' } : options);
@@ -93,12 +93,12 @@ function noMatch(stream: StreamInfo, { filter }: DurableOptions): string {
 }
 
 /** @throws ProtogateError CONFIG_INVALID when the stream does not exist */
-export async function findStream(manager: JetStreamManager, stream: string): Promise<StreamInfo> {
+export async function findStream(manager: JetStreamManager, stream: string, filter: string): Promise<StreamInfo> {
   try {
     return await manager.streams.info(stream);
   } catch (cause) {
     if (jetstreamErrorCode(cause) !== STREAM_NOT_FOUND) throw cause;
-    const command = `nats stream add ${stream} --subjects 'orders.>' --storage file --defaults`;
+    const command = `nats stream add ${stream} --subjects '${filter === '>' ? 'YOUR.SUBJECTS.>' : filter}' --storage file --defaults`;
     const remedy = `create it, for example with ${command}. If it is in another JetStream domain, set nats.jetstream.domain`;
     throw new ProtogateError('CONFIG_INVALID', `there is no JetStream stream ${stream}`, { cause, remedy });
   }

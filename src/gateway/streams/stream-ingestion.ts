@@ -145,6 +145,8 @@ export class StreamIngestion {
   #lastDelivery: number | undefined;
   #ackWaitTimer: NodeJS.Timeout | undefined;
   #draining = false;
+  /** In ms of `performance.now`. */
+  #outageUntilMs = 0;
 
   constructor(options: StreamIngestionOptions) {
     const { connection, stream, durable, filter, maxInFlight, lease, contentType, deadLetter, clusters, onStream, logger } = options;
@@ -183,7 +185,14 @@ export class StreamIngestion {
     if (this.#draining) return { ready: false, detail: `draining, ${this.#inFlight.size} messages in flight` };
     const status = this.#consumer.status();
     const { problem } = this.#deadLetters;
-    return status.ready && problem !== undefined ? { ready: false, detail: problem } : status;
+    const remedy =
+      'if the dead-letter stream is full, raise its limits, or use protogate dlq replay or purge; otherwise check the permissions';
+    return status.ready && problem !== undefined ? { ready: false, detail: problem, remedy } : status;
+  }
+
+  /** Whether a message has waited for the end of an outage in the last seconds. */
+  get waitsInOutage(): boolean {
+    return performance.now() < this.#outageUntilMs;
   }
 
   counts(): IngestionCounts {
@@ -305,8 +314,7 @@ export class StreamIngestion {
     const id = messageIdOf(message.headers, stream, sequence);
     checkHeaderValue(message.headers, 'Nats-Msg-Id', id);
     const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
-    // A stream delivers at least once, whatever `Grain-Resend` says.
-    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn, resend: undefined }) };
+    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
     try {
       admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
     } catch (thrown) {
@@ -397,6 +405,7 @@ export class StreamIngestion {
   #wait(delivery: Delivery, cause: string): void {
     const { stream, durable, logger } = this.#options;
     delivery.isActive = false;
+    this.#outageUntilMs = performance.now() + 3 * OUTAGE_RETRY_MS;
     limited(logger, `ingestion ${stream} ${durable}`, 'outage')?.warn({ stream }, `messages wait: ${cause}`);
     if (this.#canRetry(delivery)) this.#scheduler.retryAfter(delivery, OUTAGE_RETRY_MS);
     else this.#nak(delivery);

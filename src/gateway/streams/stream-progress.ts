@@ -10,36 +10,47 @@ import type { ConsumerInfo } from '../nats/client/jetstream.ts';
 const INTERVAL_MS = 2000;
 /** A stream may make no progress for the deadline of one call and this time, in ms. It covers the pauses above, and a retry. */
 const GRACE_MS = 10_000;
+/** Number of retries whose backoff is not a stall. With a large `maxDeliver`, a message could otherwise fail for days without an alert. */
+const MAX_RETRIES = 10;
+const REMEDY = 'remove the cause that the log names in "messages wait" or "could not be handled"; the stream then continues automatically';
 
 interface Ingestion {
+  readonly waitsInOutage: boolean;
   status(): PartStatus;
   info(): Promise<ConsumerInfo>;
 }
 
 /**
- * Finds a stream whose messages wait, while none of them ends. It asks the server. So all gateways see the same, also those that do not have
+ * Finds a stream whose messages wait, while none of them ends. It asks the server. So it also works in gateways that do not have
  * the lease or do not pull.
  */
 export class StreamProgress {
   readonly #name: string;
   readonly #ingestion: Ingestion;
   readonly #limitMs: number;
+  /** How long the backoff can delay one message in total. */
+  readonly #backoffMs: number;
   readonly #logger: Logger;
   #last: ConsumerInfo | undefined;
   /** When the stream was last seen idle or with progress. */
   #healthyMs: number | undefined;
+  /** Like `#healthyMs`, or when all waiting messages could last be in their backoff. */
+  #explainedMs = 0;
   #problem: string | undefined;
 
-  constructor({ stream, durable, route }: StreamConfig, ingestion: Ingestion, limits: LimitsConfig, logger: Logger) {
+  constructor({ stream, durable, route, backoff, maxDeliver }: StreamConfig, ingestion: Ingestion, limits: LimitsConfig, logger: Logger) {
     this.#name = `${stream}/${durable}`;
     this.#ingestion = ingestion;
     this.#limitMs = Math.min(route.timeout ?? limits.requestTimeout, limits.maxTimeout) + GRACE_MS;
+    const delays = Array.from({ length: Math.min(maxDeliver - 1, MAX_RETRIES) }, (_, retry) => backoff[retry] ?? backoff.at(-1) ?? 0);
+    this.#backoffMs = delays.reduce((sum, delay) => sum + delay, 0);
     this.#logger = logger.child({ stream, durable });
   }
 
   status(): DependencyStatus {
-    const { ready, detail } = this.#ingestion.status();
-    return dependencyStatus({ type: 'stream', name: this.#name }, ready ? this.#problem : detail);
+    const own = this.#ingestion.status();
+    const { detail, remedy } = own.ready ? { detail: this.#problem, remedy: this.#problem && REMEDY } : own;
+    return dependencyStatus({ type: 'stream', name: this.#name, ...(remedy && { remedy }) }, detail);
   }
 
   /** Resolves when the signal is aborted. Never rejects. */
@@ -53,9 +64,11 @@ export class StreamProgress {
     this.#healthyMs ??= nowMs;
     if (!(info instanceof Error)) {
       if (waitingIn(info) === 0 || (this.#last !== undefined && hasProgressed(this.#last, info))) this.#healthyMs = nowMs;
+      if (!this.#ingestion.waitsInOutage && canBeInBackoff(this.#last ?? info, info)) this.#explainedMs = nowMs;
       this.#last = info;
     }
-    const problem = nowMs - this.#healthyMs > this.#limitMs ? this.#describe(info) : undefined;
+    const sinceMs = Math.min(Math.max(this.#healthyMs, this.#explainedMs), this.#healthyMs + this.#backoffMs);
+    const problem = nowMs - sinceMs > this.#limitMs ? this.#describe(info) : undefined;
     if (problem !== undefined && this.#problem === undefined && this.#ingestion.status().ready)
       this.#logger.warn({}, `stream ${this.#name}: ${problem}`);
     this.#problem = problem;
@@ -70,6 +83,11 @@ export class StreamProgress {
 
 function waitingIn({ num_pending, num_ack_pending }: ConsumerInfo): number {
   return num_pending + num_ack_pending;
+}
+
+/** The server does not say which messages are in their backoff. It can be all, if each was delivered and none is new. */
+function canBeInBackoff(before: ConsumerInfo, { num_pending, num_ack_pending }: ConsumerInfo): boolean {
+  return num_pending === 0 && num_ack_pending <= before.num_ack_pending;
 }
 
 /** Whether a message has ended. The server does not count acknowledgements, and one waiting message keeps the ack floor where it is. */

@@ -54,7 +54,7 @@ export class EventLog<S, E> extends StoredPart<S> {
     const { bytes, copy } = encodeState(this.#codec, event, key);
     // First apply it: a stored event that cannot be applied would prevent every later activation.
     const next = this.#apply(this.value, copy);
-    await this.change(next, async () => {
+    await this.change(next, bytes, async () => {
       await this.store.save(key, bytes, NEW);
       this.#length++;
     });

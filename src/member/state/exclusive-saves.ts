@@ -9,9 +9,12 @@ const STATE_UNCHANGED = new Set(['TOO_LARGE', 'BAD_REQUEST']);
 /** Published on the event stream if a store has not confirmed a change. */
 export class SaveFailed {
   readonly kind: string;
+  /** See `spaceOf`. 0 for a deletion. */
+  readonly bytes: number;
 
-  constructor(kind: string) {
+  constructor(kind: string, bytes: number) {
     this.kind = kind;
+    this.bytes = bytes;
   }
 }
 
@@ -30,7 +33,7 @@ export class ExclusiveSaves {
   }
 
   /** Rejects with a GrainError. Its `reason` is the code of the error, and its metadata `retryable` is `true` or `false`. */
-  async run(change: () => Promise<void>): Promise<void> {
+  async run(change: () => Promise<void>, bytes = 0): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     // The second change would undo the first one, and the store could not detect this.
     if (this.#isSaving)
@@ -45,18 +48,18 @@ export class ExclusiveSaves {
       await change();
     } catch (thrown) {
       const error = toGrainError(thrown);
-      if (!STATE_UNCHANGED.has(error.reason)) this.#endActivation(error);
+      if (!STATE_UNCHANGED.has(error.reason)) this.#endActivation(error, bytes);
       throw error;
     } finally {
       this.#isSaving = false;
     }
   }
 
-  #endActivation(error: GrainError): void {
+  #endActivation(error: GrainError, bytes: number): void {
     const { cluster, identity, kind, self } = this.#init;
     this.#failure = error;
     if (error.reason === 'STATE_CONFLICT') reportMultipleActivations(cluster.system, new MultipleActivations(identity, kind, self));
-    else cluster.system.eventStream.publish(new SaveFailed(kind));
+    else cluster.system.eventStream.publish(new SaveFailed(kind, bytes));
     cluster.system.root.stop(self);
   }
 }

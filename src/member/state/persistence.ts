@@ -22,6 +22,11 @@ export function checkSize(key: StateKey, state: Uint8Array, limitBytes: number):
   throw new ProtogateError('TOO_LARGE', `the state of ${nameOf(key)} has ${state.length} bytes, the limit of its store is ${limitBytes}`);
 }
 
+/** The space that a state needs with its key, in bytes. An escaped key is up to three times as long. */
+export function spaceOf({ kind, identity }: StateKey, state: Uint8Array): number {
+  return state.length + 3 * Buffer.byteLength(kind + identity);
+}
+
 /** The error for a failed request. `final`: the server rejected the request and would reject it again. */
 export function unreachable(store: string, what: string, key: StateKey | undefined, cause: Error, final: boolean): ProtogateError {
   const state = key === undefined ? '' : ` the state of ${nameOf(key)}`;

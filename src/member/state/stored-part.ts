@@ -2,7 +2,7 @@ import { ProtogateError } from '../../common/errors.ts';
 import { type ActorPart, addPart, type PartOwner, partsOf } from '../cluster/index.ts';
 import { ExclusiveSaves } from './exclusive-saves.ts';
 import { freeze } from './freeze.ts';
-import type { Persistence } from './persistence.ts';
+import { type Persistence, spaceOf } from './persistence.ts';
 import { nameOf, type StateKey } from './state-key.ts';
 
 export interface StoredPartOptions<V> {
@@ -63,13 +63,14 @@ export abstract class StoredPart<V> implements ActorPart {
   /** Returns the stored value. */
   protected abstract read(signal: AbortSignal): Promise<V>;
 
-  /** Sets `value` to `next` after `store` has resolved. Rejects with a GrainError. */
-  protected change(next: V, store: () => Promise<void>): Promise<void> {
+  /** Sets `value` to `next` after `store` has resolved. Rejects with a GrainError. @param saved undefined for a deletion */
+  protected change(next: V, saved: Uint8Array | undefined, store: () => Promise<void>): Promise<void> {
     freeze(next);
+    const bytes = saved && spaceOf(this.key, saved);
     return this.#saves.run(async () => {
       void this.value; // throws before it is loaded
       await store();
       this.#loaded = { value: next };
-    });
+    }, bytes);
   }
 }

@@ -36,14 +36,14 @@ export class StoredState<S> extends StoredPart<S> {
    */
   async save(next: S): Promise<void> {
     const { bytes, copy } = encodeState(this.#codec, next, this.key);
-    await this.change(copy, async () => {
+    await this.change(copy, bytes, async () => {
       this.#version = await this.store.save(this.key, bytes, this.#version);
     });
   }
 
   /** Deletes the stored state, and resets `value` to the initial state. Rejects like `save`. */
   async clear(): Promise<void> {
-    await this.change(this.#copyOfInitial(), async () => {
+    await this.change(this.#copyOfInitial(), undefined, async () => {
       if (this.#version !== NEW) await this.store.delete(this.key, this.#version);
       this.#version = NEW;
     });

@@ -14,6 +14,10 @@ describe('headers of a call', () => {
     assert.deepEqual(passedOn, { 'X-Tenant-Id': 'a, b, c, d', 'X-__proto__': 'e' });
   });
 
+  it('in a stream, can have any Grain-Resend', () => {
+    assert.equal(readCallHeaders([['Grain-Resend', ['maybe', 'false']]], undefined, true).resend, undefined);
+  });
+
   it('contain the idempotency key', () => {
     assert.deepEqual(read(['idempotency-key', 'order-1']).passedOn, { 'Idempotency-Key': 'order-1' });
   });

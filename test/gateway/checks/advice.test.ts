@@ -112,6 +112,10 @@ describe('access rules', () => {
     assert.equal(admits(load(advised), 'grain.Other.a.Get', { ...order, kind: 'Other' }), false);
   });
 
+  it('the advice for a stream says that the NATS API stays closed', () => {
+    assert.match(problemsOf({ ...stream('orders.*', order), access: [{ door: 'http' }] })[0]?.remedy ?? '', /not allow calls on grain\.>/);
+  });
+
   it('a route from a topic needs no rule', () => {
     assert.deepEqual(problemsOf({ routes: [{ topic: 'news', subject: 'news' }], access: [{ door: 'http' }] }), []);
   });

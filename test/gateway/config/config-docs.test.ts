@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, it } from 'node:test';
 import { API_ERRORS, ProtogateError } from '../../../src/common/errors.ts';
+import { UNSUPPORTED } from '../../../src/gateway/checks/streams.ts';
 import { configShape } from '../../../src/gateway/config/index.ts';
 import type { Shape } from '../../../src/gateway/config/shape.ts';
 import { GrainError, toGrainError } from '../../../src/member/cluster/index.ts';
@@ -13,6 +14,7 @@ function rows(shape: Shape, prefix = ''): string[] {
   if (shape.items !== undefined) return rows(shape.items, `${prefix}[]`);
   return Object.entries(shape.properties ?? {}).flatMap(([name, child]) => {
     const key = prefix === '' ? name : `${prefix}.${name}`;
+    if (prefix === 'streams[].route' && name in UNSUPPORTED) return [];
     const own =
       child.description === undefined ? [] : [`| \`${key}\` | ${defaultOf(child)} | ${child.description.replaceAll('|', '\\|')} |`];
     return [...own, ...rows(child, key)];

@@ -420,6 +420,7 @@ describe('every error has its key and line', () => {
     ['contradictory limits', `${base}limits:\n  maxPayload: 4MiB\n`, 'limits.maxPayload', 8, /below limits\.maxFrame/],
     ['frame', `${base}limits:\n  maxFrame: 8MiB\n`, 'limits.maxFrame', 8, /above 4MiB/],
     ['unset variable', base.replace('orders', () => `\${NOPE}`), 'memberships[0].cluster', 4, /NOPE is not set.*\$\{NOPE:-default\}/],
+    ['unset secret', `${base}access: [{ door: http, token: \${NOPE} }]\n`, 'access[0].token', 7, /NOPE is not set; set the variable$/],
     ['broken reference', base.replace('orders', () => `"\${1x}"`), 'memberships[0].cluster', 4, /without NAME/],
     ['reference in a key', `${base}\${A:-x}: 1\n`, '', 1, /key that is not plain text/],
     ['not YAML', `${base}nats: [\n`, '', 8, /./],

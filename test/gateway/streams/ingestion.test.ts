@@ -423,9 +423,12 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     await rig.manager.streams.add({ name: 'BRIEF', subjects: ['brief'], storage: StorageType.Memory, max_age: nanos(60_000) });
     await rig.open({ clusters: new StreamClient(), stream: 'BRIEF', filter: '>' });
     logged('all messages are lost when the server stops; messages older than 1m are dropped, even if they were not handled (max_age)');
-    const { ingestion } = await rig.open({ clusters: new StreamClient(), stream: 'NONE' });
+    const { ingestion } = await rig.open({ clusters: new StreamClient(), stream: 'NONE', filter: 'jobs.*' });
     assert.equal(ingestion.status().ready, false);
-    assert.match(ingestion.status().detail, /no JetStream stream NONE: create it, for example with nats stream add NONE/);
+    assert.match(
+      ingestion.status().detail,
+      /no JetStream stream NONE: create it, for example with nats stream add NONE --subjects 'jobs\.\*'/,
+    );
   });
 
   it('uses an existing durable and logs different settings, but rejects an unsuitable durable', async (t) => {
