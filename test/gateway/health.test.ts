@@ -95,7 +95,7 @@ describe('the health of a gateway', { concurrency: true }, () => {
     await expectOutages(gateway, []);
     assert.equal(await increment(), 503);
     await expectOutages(gateway, ['program hello.Counter']);
-    assert.match(outagesOf(gateway.status())[0]!.detail, / on counter\.a\.Increment$/);
+    assert.match(outagesOf(gateway.status())[0]!.detail, / for the method Increment$/);
     // An identity can choose a subject without a subscriber, so this is not a reason for free attempts.
     assert.equal(outageOf(gateway, 'Counter'), undefined);
 

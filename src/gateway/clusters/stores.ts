@@ -8,7 +8,8 @@ import { NEW, type Persistence, type StateKey } from '../../member/state/index.t
 const PROBE_KEY: StateKey = { kind: '$probe', identity: 'gateway' };
 /** Each size has fewer digits. So if one gateway cannot store a size, the probes of the others fail too. */
 const MIN_PROBE_BYTES = 16;
-const MAX_PROBE_BYTES = 64 * 1024 ** 2;
+/** A message chooses the size of a state. If a larger probe could fail, one message could stop its stream. */
+const MAX_PROBE_BYTES = 4096;
 /** Pause between two probes, in ms. */
 const PROBE_INTERVAL_MS = 2000;
 /** A store of the user may never reply. */

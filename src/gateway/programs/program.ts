@@ -79,6 +79,7 @@ export class Program {
   readonly #entry: string;
   /** In ms of `performance.now`. */
   #noSubscriberUntilMs = 0;
+  /** A method, not a subject: `/readyz` needs no token, so it must not show an identity. */
   #unsubscribed = '';
 
   constructor(options: ProgramOptions) {
@@ -94,7 +95,7 @@ export class Program {
   /** Set after a request without a subscriber, until the next reply. A probe is not possible, because it would call the program. */
   get problem(): string | undefined {
     if (performance.now() >= this.#noSubscriberUntilMs) return undefined;
-    return `the last request to ${this.#subject.text} found no subscriber on ${this.#unsubscribed}`;
+    return `the last request to ${this.#subject.text} found no subscriber for the method ${this.#unsubscribed}`;
   }
 
   /** Must be fast, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
@@ -176,7 +177,7 @@ export class Program {
       if (isNotApplied(result)) call.copies--;
       if (result instanceof NoSubscriber) {
         this.#noSubscriberUntilMs = performance.now() + NO_SUBSCRIBER_MS;
-        this.#unsubscribed = call.subject;
+        this.#unsubscribed = call.method.name;
       } else if (!(result instanceof Error)) this.#noSubscriberUntilMs = 0;
       this.#requests.release(permit);
     };
