@@ -144,14 +144,13 @@ export class DeadLetterQueue implements DeadLetters {
   }
 
   /**
-   * Records that an attempt for a message begins. Resolves with false if an earlier record exists: that attempt never ended. Never rejects,
-   * because good messages must not depend on this stream.
+   * Records that an attempt for a message begins. Resolves with false if an earlier record exists: that attempt never ended.
    */
   beginAttempt(stream: string, message: StreamMessage, durable: string): Promise<boolean> {
     const subject = `${subjectOf(stream, message.info.stream)}.${attemptIdOf(message, durable)}`;
     return this.#publish(stream, subject, new Uint8Array(0), { expect: { streamName: stream, lastSubjectSequence: 0 } }).then(
       () => true,
-      (thrown) => jetstreamErrorCode(thrown) !== WRONG_LAST_SEQUENCE,
+      (thrown) => (jetstreamErrorCode(thrown) === WRONG_LAST_SEQUENCE ? false : Promise.reject(thrown)),
     );
   }
 

@@ -18,7 +18,7 @@ export interface Delivery {
   failedMs: number | undefined;
   /** Whether an earlier attempt may have reached the actor. */
   mayBeApplied: boolean;
-  /** The dead-letter stream has a record that an attempt is in progress. */
+  /** An attempt of this delivery was recorded in the dead-letter stream. Further ones need no record. */
   isRecorded: boolean;
   /** True after the message was given to the scheduler. */
   isScheduled: boolean;

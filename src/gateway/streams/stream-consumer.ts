@@ -4,7 +4,8 @@ import type { Logger } from '../../common/logger.ts';
 import { onceAborted, pause } from '../../common/waiting.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { NatsConnection } from '../nats/client/connection.ts';
-import type { ConsumerInfo, JetStreamManager, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
+import { readStoredMessage } from '../nats/client/header-decoder.ts';
+import type { ConsumerInfo, JetStreamManager, StoredMessage, StreamInfo, StreamMessage } from '../nats/client/jetstream.ts';
 import { durabilityOf } from './durability.ts';
 import { type Durable, type DurableOptions, openDurable, PULL_MS } from './durable-consumer.ts';
 
@@ -77,6 +78,12 @@ export class StreamConsumer {
   /** The current state of the durable on the server. Rejects when the server does not reply. */
   async info(): Promise<ConsumerInfo> {
     return (await this.#api()).consumers.info(this.#options.stream, this.#options.durable);
+  }
+
+  /** Reads the first message from this sequence on that matches the filter, without consuming it. Rejects if there is none. */
+  async peek(seq: number): Promise<StoredMessage> {
+    const { stream, filter } = this.#options;
+    return readStoredMessage(await (await this.#api()).streams.getMessage(stream, { seq, next_by_subj: filter }));
   }
 
   async stop(): Promise<void> {

@@ -2,6 +2,7 @@ import { type ApiError, apiErrorOf, ProtogateError, toError } from '../../common
 import { InFlight } from '../../common/in-flight.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
+import { TaskQueue } from '../../common/task-queue.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ContentType } from '../api/cluster-client.ts';
@@ -26,6 +27,7 @@ import { type DeliveryInfo, deliveryInfoReader } from './delivery-info.ts';
 import { type Delivery, DeliveryScheduler } from './delivery-scheduler.ts';
 import type { Durable, DurableOptions } from './durable-consumer.ts';
 import { ExtraAttempts } from './extra-attempts.ts';
+import type { Backlog } from './missing-subscribers.ts';
 import { RecentSequences } from './recent-sequences.ts';
 import { ReorderWindow } from './reorder-window.ts';
 import { StreamConsumer, type StreamLease } from './stream-consumer.ts';
@@ -135,6 +137,8 @@ export class StreamIngestion {
   );
   readonly #deadLetters: DeadLetterPublisher;
   readonly #extraAttempts: ExtraAttempts;
+  /** One at a time, so that a crash is blamed on one message. `maxInFlight` limits the others. */
+  readonly #recordedAttempts = new TaskQueue({ name: 'recorded attempts', maxRunning: 1, maxWaiting: Number.POSITIVE_INFINITY });
   readonly #counts = { acked: 0, redelivered: 0, retried: 0, deadLettered: 0, givenUp: 0 };
   #streamCreated = '';
   /** Maximum number of messages in flight, for all gateways. */
@@ -202,6 +206,16 @@ export class StreamIngestion {
   /** The current state of the durable on the server. Rejects when the server does not reply. */
   info(): ReturnType<StreamConsumer['info']> {
     return this.#consumer.info();
+  }
+
+  /** See `Backlog.peek`. */
+  async peek(from: number): ReturnType<Backlog['peek']> {
+    const { seq: sequence, subject, header: headers, data } = await this.#consumer.peek(from);
+    try {
+      return { sequence, call: this.#parseCall({ subject, headers, data }, sequence) };
+    } catch {
+      return { sequence, call: undefined };
+    }
   }
 
   /** Stops pulling, returns waiting messages to the server, and waits for the calls in progress. The signal ends the wait. */
@@ -334,11 +348,11 @@ export class StreamIngestion {
     // `info` is parsed for every read.
     const mayCrash = mayBeApplied && !isRecorded && message.info.deliveryCount > maxDeliver;
     if (outage !== undefined) this.#afterCall(delivery, () => this.#wait(delivery, outage));
-    else if (mayCrash) this.#afterCall(delivery, () => this.#record(delivery));
-    else this.#attempt(delivery, call);
+    else if (mayCrash) void this.#recordedAttempts.run(() => this.#attemptWithRecord(delivery, call));
+    else void this.#attempt(delivery, call);
   }
 
-  #attempt(delivery: Delivery, call: AnyCall): void {
+  #attempt(delivery: Delivery, call: AnyCall): Promise<unknown> {
     const startedMs = performance.now();
     delivery.attempts++;
     const onReply = () => {
@@ -348,7 +362,7 @@ export class StreamIngestion {
       this.#complete(delivery, 'acked');
     };
     const onError = (thrown: unknown) => this.#afterCall(delivery, () => this.#onFailure(delivery, call, thrown, startedMs));
-    void this.#call(delivery.message.subject, call, onReply, onError);
+    return this.#call(delivery.message.subject, call, onReply, onError);
   }
 
   /** A call can end at once. The scheduler must first finish starting it. */
@@ -447,16 +461,22 @@ export class StreamIngestion {
    * If a message crashes the gateway, the server delivers it again after each restart. But it also counts the deliveries that a gateway has
    * returned when it drained. A record that outlives the process shows the difference.
    */
-  async #record(delivery: Delivery): Promise<void> {
-    const isFirst = await this.#deadLetters.beginAttempt(delivery.message);
-    delivery.isRecorded = true;
-    if (!isFirst) {
-      const text = `the message was delivered ${delivery.message.info.deliveryCount} times, and its last attempt never ended; it may crash the gateway`;
-      return void this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError);
+  async #attemptWithRecord(delivery: Delivery, call: AnyCall): Promise<void> {
+    const { message } = delivery;
+    if (!this.#canRetry(delivery)) return this.#afterCall(delivery, () => this.#nak(delivery));
+    this.#unreleased.begin();
+    const isFirst = await this.#deadLetters.beginAttempt(message).catch(toError);
+    delivery.isRecorded = isFirst === true;
+    if (isFirst === true && this.#canRetry(delivery)) await this.#attempt(delivery, call);
+    else {
+      this.#scheduler.onCallEnded(delivery);
+      const text = `the message was delivered ${message.info.deliveryCount} times, and its last attempt never ended; it may crash the gateway`;
+      if (isFirst === true) this.#nak(delivery);
+      else if (isFirst === false) await this.#deadLetter(delivery, new ProtogateError('INTERNAL', text) as ApiError);
+      else this.#wait(delivery, `the dead-letter stream cannot record an attempt: ${isFirst.message}`);
     }
-    delivery.isActive = false;
-    if (this.#canRetry(delivery)) this.#scheduler.retryAfter(delivery, 0);
-    else this.#nak(delivery);
+    await this.#deadLetters.endAttempt(message);
+    this.#unreleased.end();
   }
 
   /** Resolves with true if the actor has confirmed the message of a dead letter. */
@@ -498,10 +518,6 @@ export class StreamIngestion {
 
   /** Removes a message that is no longer in flight. The next message with the same key can start then. */
   #release(delivery: Delivery): void {
-    if (delivery.isRecorded) {
-      this.#unreleased.begin();
-      void this.#deadLetters.endAttempt(delivery.message).then(() => this.#unreleased.end());
-    }
     if (!delivery.isStreamDeleted && this.#inFlight.delete(delivery.sequence)) this.#unreleased.end();
     this.#scheduler.remove(delivery);
   }

@@ -8,7 +8,7 @@ import { ProgramUnavailable } from '../clusters/reply-errors.ts';
 import type { RouteConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
-import { MissingSubscribers, type MissingSubscribersOptions } from './missing-subscribers.ts';
+import { type Backlog, MissingSubscribers } from './missing-subscribers.ts';
 
 /**
  * Decides when a message waits without using its attempts. Such a wait has no limit, so its cause must be one that the gateway sees itself,
@@ -29,10 +29,10 @@ export function outagesOf(
   clusters: Pick<Clusters, 'resolve' | 'outage' | 'hasConfirmed'>,
   schemas: Pick<LiveSchemas, 'current'>,
   ignoreCase: boolean,
-  info: MissingSubscribersOptions['info'],
+  backlog: Backlog,
 ): StreamOutages {
   const isFixed = route.kind === undefined || constantOf(route.kind) !== undefined;
-  const subscribers = new MissingSubscribers({ clusters, info, isFixed: isFixed && constantOf(route.method) !== undefined });
+  const subscribers = new MissingSubscribers({ clusters, backlog, isFixed: isFixed && constantOf(route.method) !== undefined });
   const of = (call: AnyCall): string | undefined => {
     if ('topic' in call) return clusters.outage(call);
     // A message can name a kind that will never have a host, or never have one meaning.
@@ -42,9 +42,9 @@ export function outagesOf(
     of,
     onConfirmed: (call) => 'kind' in call && subscribers.onConfirmed(call),
     explains: (error, call, sinceMs) => {
-      // A message that may have reached its actor may also have caused the outage, for example by crashing the last host.
+      // Not `of`: the attempt itself may have caused the outage. Even its activation can crash the last host.
       if (error.outcome !== 'not-applied') return false;
-      if (error instanceof NotJoined || of(call) !== undefined) return true;
+      if (error instanceof NotJoined) return true;
       if (error instanceof ProgramUnavailable) return 'kind' in call && subscribers.isDown(call, sinceMs);
       if (error instanceof AmbiguousKind || error instanceof KindNotDescribed) return isFixed;
       return error.code === 'BAD_REQUEST' && [...findSchemaProblems(route, schemas.current, ignoreCase)].length > 0;

@@ -120,7 +120,10 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, opened: Opene
       isFirst = false;
     },
     admit: access.restricts ? access.admitNats.bind(access) : undefined,
-    outages: outagesOf(route, clusters, schemas, ignoreCase, () => ingestion.info()),
+    outages: outagesOf(route, clusters, schemas, ignoreCase, {
+      info: () => ingestion.info(),
+      peek: (sequence) => ingestion.peek(sequence),
+    }),
     lease:
       ordered &&
       new Lease({

@@ -153,11 +153,12 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         const durable = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', ack_wait: nanos(1000) };
         await rig.manager.consumers.add('ORDERS', { ...durable, max_ack_pending: 64 });
         await rig.publish('a', 'one');
+        await rig.publish('b', 'two');
         const start = (clusters: StreamClient) => rig.open({ clusters, ordered, deadLetter: 'ORDERS_DLQ', maxDeliver: 1, leaseMs: 1000 });
         for (let restarts = 0; restarts < 4; restarts++) {
           const waiting = new StreamClient(() => fail('NO_SUCH_KIND'));
           const { ingestion } = await start(waiting);
-          await eventually(() => waiting.calls.length > 0, PATIENT);
+          await eventually(() => waiting.textsOf('a').length > 0 && waiting.textsOf('b').length > 0, PATIENT);
           await ingestion.drain();
         }
         const ended = deferred();
@@ -168,7 +169,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         const last = new StreamClient();
         const letters = rig.deadLetters((await start(last)).connection);
         await handled(rig).finally(ended.resolve);
-        assert.deepEqual(last.calls, []);
+        assert.deepEqual([crashing.calls.length, last.calls.length], [1, 1], 'only one message is blamed');
         assert.match((await letters.list('ORDERS_DLQ', 0, 10)).map(({ reason }) => reason).join(), /^[^;]+; it may crash the gateway$/);
         await eventually(async () => assert.equal((await rig.manager.streams.info('ORDERS_DLQ')).state.messages, 1), PATIENT);
       });
@@ -326,7 +327,9 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     await eventually(() => assert.ok(isLogged(), 'logged'), PATIENT);
     assert.deepEqual(await rig.left(), { pending: 0, unacknowledged: 1 });
     assert.equal(ingestion.counts().deadLettered, 0);
-    assert.deepEqual(ingestion.status(), { ready: false, detail: 'dead letters cannot be stored: maximum bytes exceeded' });
+    const { remedy = '', ...status } = ingestion.status();
+    assert.deepEqual(status, { ready: false, detail: 'dead letters cannot be stored: maximum bytes exceeded' });
+    assert.match(remedy, /raise its limits/);
     await rig.manager.streams.update('ORDERS_DLQ', { max_bytes: -1 });
     await handled(rig);
     assert.equal(ingestion.status().ready, true);

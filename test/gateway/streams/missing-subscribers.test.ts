@@ -5,6 +5,9 @@ import { elapse } from '../../elapse.ts';
 import { Rig } from '../rig.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
+const route = { kind: 'Counter', identity: '$1', method: '$2' };
+const stream = { stream: 'JOBS', durable: 'd', filter: 'jobs.*.*', route, maxInFlight: 2, maxDeliver: 2, backoff: ['10ms'] };
+const CONFIG = { nats: {}, programs: [{ kind: 'Counter', in: 'm' }], streams: [stream] };
 
 it('messages for a method without a subscriber use their attempts, unless the whole program is down', async (t) => {
   const rig = await Rig.forTest(t, { jetStream: true });
@@ -24,9 +27,7 @@ it('messages for a method without a subscriber use their attempts, unless the wh
   const letters = async () => (await streams.info('JOBS_DLQ')).state.messages;
   const program = startProgram();
   await publish('a.Reset', 'b.Reset', 'c.Reset', 'first.Increment');
-  const route = { kind: 'Counter', identity: '$1', method: '$2' };
-  const stream = { stream: 'JOBS', durable: 'd', filter: 'jobs.*.*', route, maxInFlight: 2, maxDeliver: 2, backoff: ['10ms'] };
-  await rig.gateway({ nats: {}, programs: [{ kind: 'Counter', in: 'm' }], streams: [stream] });
+  await rig.gateway(CONFIG);
   await eventually(async () => assert.deepEqual([[...handled], await letters()], [['first'], 3]), PATIENT);
 
   await program.drain();
@@ -35,4 +36,15 @@ it('messages for a method without a subscriber use their attempts, unless the wh
   startProgram();
   await eventually(() => handled.size === 4, PATIENT);
   assert.equal((await streams.info('JOBS_DLQ')).state.last_seq, 3);
+});
+
+it('a backlog waits for a program that has not started, if it has no other method to try', async (t) => {
+  const rig = await Rig.forTest(t, { jetStream: true });
+  const { streams } = await rig.nats.jetstreamManager();
+  await streams.add({ name: 'JOBS', subjects: ['jobs.>'] });
+  for (const subject of ['a.Reset', 'b.Increment', 'c.Reset', 'd.MadeUp', 'e.Increment'])
+    await rig.nats.jetstream().publish(`jobs.${subject}`, '{}');
+  await rig.gateway(CONFIG);
+  await elapse(3000, 'the program is down for much longer than two attempts take');
+  assert.equal((await streams.info('JOBS_DLQ')).state.last_seq, 0);
 });
