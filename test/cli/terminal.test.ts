@@ -14,6 +14,7 @@ const letter = {
   sequence: 12345,
   time: '2026-12-20T13:51:25.000Z',
   code: 'GRAIN_FAILED',
+  outcome: 'not-applied',
   attempts: 5,
   subject: 'orders.eu-central.4711.place',
 };

@@ -307,12 +307,24 @@ const leftOut = chooseSome(1, HANDOVERS);
 
 for (const flags of HANDOVERS) {
   describe(`C# members with PartitionIdentity, ${flags}`, { skip: skipWithout('csharp') || leftOut(flags) }, () => {
-    const fixture = new ClusterFixture(...flags.split(' '));
-    before(() => fixture.open(2));
+    let fixture: ClusterFixture;
+    // Two new C# members in push mode once activated nothing for 20 s, without any member of ours. Such a cluster is started again.
+    before(async () => {
+      for (let attempts = 1; ; attempts++) {
+        fixture = new ClusterFixture(...flags.split(' '));
+        await fixture.open(2);
+        try {
+          for (const identity of names('before', 30)) await requestFromPeer(fixture.peers[0]!, 'Hello', identity);
+          return;
+        } catch (error) {
+          if (attempts === 3) throw error;
+          await fixture.close();
+        }
+      }
+    });
     after(() => fixture.close());
 
     it('activate actors without errors when our member joins', async () => {
-      for (const identity of names('before', 30)) await requestFromPeer(fixture.peers[0]!, 'Hello', identity);
       const cluster = await fixture.addCluster(fixture.counter.kind);
       await fixture.waitForConsensus();
       for (const identity of names('ts', 40)) await requestFromPeer(fixture.peers[1]!, 'TsGreeter', identity);
