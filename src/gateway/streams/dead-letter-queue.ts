@@ -123,7 +123,7 @@ export class DeadLetterQueue implements DeadLetters {
     try {
       return await publish(message.data, letterHeaders());
     } catch (thrown) {
-      if (hasNoStream(thrown)) await this.ensure(stream, await (await this.#manager()).streams.info(source));
+      await this.#recreateAfter(thrown, stream, source);
       if (!isRefusal(thrown)) throw thrown;
     }
     const { id, summary, parts } = splitLetter(letterHeaders(), message.data, await this.#maxMessageBytes(stream));
@@ -143,15 +143,18 @@ export class DeadLetterQueue implements DeadLetters {
     }
   }
 
-  /**
-   * Records that an attempt for a message begins. Resolves with false if an earlier record exists: that attempt never ended.
-   */
-  beginAttempt(stream: string, message: StreamMessage, durable: string): Promise<boolean> {
-    const subject = `${subjectOf(stream, message.info.stream)}.${attemptIdOf(message, durable)}`;
-    return this.#publish(stream, subject, new Uint8Array(0), { expect: { streamName: stream, lastSubjectSequence: 0 } }).then(
-      () => true,
-      (thrown) => (jetstreamErrorCode(thrown) === WRONG_LAST_SEQUENCE ? false : Promise.reject(thrown)),
-    );
+  /** Records that an attempt for a message begins. Resolves with false if an earlier record exists: that attempt never ended. */
+  async beginAttempt(stream: string, message: StreamMessage, durable: string): Promise<boolean> {
+    const source = message.info.stream;
+    const subject = `${subjectOf(stream, source)}.${attemptIdOf(message, durable)}`;
+    try {
+      await this.#publish(stream, subject, new Uint8Array(0), { expect: { streamName: stream, lastSubjectSequence: 0 } });
+      return true;
+    } catch (thrown) {
+      if (jetstreamErrorCode(thrown) === WRONG_LAST_SEQUENCE) return false;
+      await this.#recreateAfter(thrown, stream, source);
+      throw thrown;
+    }
   }
 
   /** Removes the record of `beginAttempt`. Never rejects. */
@@ -264,6 +267,10 @@ export class DeadLetterQueue implements DeadLetters {
     if (losses.length > 0 && !this.#checkedLimits.has(name))
       this.#options.logger.warn({ stream: name }, `the dead-letter stream ${name} has limits: ${losses.join('; ')}`);
     this.#checkedLimits.add(name);
+  }
+
+  async #recreateAfter(thrown: unknown, stream: string, source: string): Promise<void> {
+    if (hasNoStream(thrown)) await this.ensure(stream, await (await this.#manager()).streams.info(source));
   }
 
   async #describe(stream: string): Promise<DeadLetterStream> {

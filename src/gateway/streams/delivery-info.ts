@@ -8,13 +8,15 @@ export interface DeliveryInfo {
   readonly streamSequence: number;
   /** Sequence of the delivery in the durable consumer. */
   readonly deliverySequence: number;
+  /** When the stream stored the message. It is rounded, but the same for each delivery. */
+  readonly timestampNanos: number;
 }
 
 const DOT = '.'.charCodeAt(0);
 const ZERO = '0'.charCodeAt(0);
 
 /**
- * Parses the reply subject, `$JS.ACK.…<stream>.<durable>.<count>.<sequence>.<delivery>.…`, without allocating strings. The library's `info` creates
+ * Parses the reply subject, `$JS.ACK.…<stream>.<durable>.<count>.<sequence>.<delivery>.<time>.…`, without allocating strings. The library's `info` creates
  * a dozen strings per message, so it is only used for other formats.
  */
 export function deliveryInfoReader(stream: string, durable: string): (message: StreamMessage) => DeliveryInfo {
@@ -30,6 +32,6 @@ export function deliveryInfoReader(stream: string, durable: string): (message: S
       at++;
       return number;
     };
-    return { deliveryCount: next(), streamSequence: next(), deliverySequence: next() };
+    return { deliveryCount: next(), streamSequence: next(), deliverySequence: next(), timestampNanos: next() };
   };
 }

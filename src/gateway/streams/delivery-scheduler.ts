@@ -8,6 +8,7 @@ import { KeyQueues } from './key-queues.ts';
 export interface Delivery {
   readonly message: StreamMessage;
   readonly sequence: number;
+  readonly timestampNanos: number;
   /** Messages with the same key stay in order. Undefined in an unordered stream. */
   key: string | undefined;
   /** Undefined until the message is parsed. */
@@ -18,8 +19,10 @@ export interface Delivery {
   failedMs: number | undefined;
   /** Whether an earlier attempt may have reached the actor. */
   mayBeApplied: boolean;
-  /** An attempt of this delivery was recorded in the dead-letter stream. Further ones need no record. */
-  isRecorded: boolean;
+  /** The previous attempt was free. The next one gets no record, because it is repeated every second. */
+  wasFree: boolean;
+  /** A record in the dead-letter stream can come from this delivery, if a request to store or remove it has failed. */
+  mayHaveRecord: boolean;
   /** True after the message was given to the scheduler. */
   isScheduled: boolean;
   /** The call is in progress, or the message is being dead-lettered. */

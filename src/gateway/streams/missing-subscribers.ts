@@ -34,7 +34,7 @@ export class MissingSubscribers {
   readonly #missing = new Set<string>();
   /** When a confirmed method last had none. All times are in ms of `performance.now`. */
   #downMs = Number.NEGATIVE_INFINITY;
-  #nextLookMs = 0;
+  #nextLookMs: number | undefined;
   /** The backlog before this sequence has only missing methods. */
   #nextSequence = 0;
   #isBlocked = false;
@@ -57,6 +57,8 @@ export class MissingSubscribers {
     if (clusters.hasConfirmed(call, 0)) return false;
     // A program that has never replied has probably not started. Its messages wait, unless they keep a call of another method out.
     this.#missing.add(keyOf(call));
+    // Before the first look, all messages in flight must have had an attempt.
+    this.#nextLookMs ??= nowMs + VALID_MS;
     if (nowMs >= this.#nextLookMs) void this.#look();
     return !this.#isBlocked;
   }

@@ -77,7 +77,8 @@ const NEW_DELIVERY = {
   key: undefined,
   call: undefined,
   failedMs: undefined,
-  isRecorded: false,
+  wasFree: false,
+  mayHaveRecord: false,
   isScheduled: false,
   isActive: false,
   isStale: false,
@@ -263,12 +264,11 @@ export class StreamIngestion {
       this.#unreleased.end();
     }
     this.#inFlight.clear();
-    this.#handled.clear();
     this.#acknowledger.discardPending();
   }
 
   #onMessage(message: StreamMessage): void {
-    const { streamSequence: sequence, deliverySequence, deliveryCount } = this.#infoOf(message);
+    const { streamSequence: sequence, deliverySequence, deliveryCount, timestampNanos } = this.#infoOf(message);
     const isNext = this.#lastDelivery === undefined || deliverySequence === this.#lastDelivery + 1;
     this.#lastDelivery = deliverySequence;
     // A delivery is missing: the server sent that message to a frozen gateway whose pull request was still open. The server will deliver
@@ -276,7 +276,7 @@ export class StreamIngestion {
     if (!isNext && this.#options.lease?.held) this.#reorderWindow.open();
     if (deliveryCount > 1) this.#counts.redelivered++;
     const isWanted = this.#filter.matches(message.subject) && !isDeleteMarker(message);
-    if (!isWanted || this.#handled.has(sequence)) {
+    if (!isWanted || this.#handled.has(sequence, timestampNanos)) {
       this.#acknowledger.ack(message);
       return;
     }
@@ -284,7 +284,7 @@ export class StreamIngestion {
     if (this.#inFlight.has(sequence)) return;
     const attempts = this.#options.lease === undefined ? deliveryCount - 1 : 0;
     const isReplayed = message.headers?.has(MESSAGE_ID) === true;
-    const delivery = { message, sequence, attempts, mayBeApplied: deliveryCount > 1 || isReplayed, ...NEW_DELIVERY };
+    const delivery = { message, sequence, timestampNanos, attempts, mayBeApplied: deliveryCount > 1 || isReplayed, ...NEW_DELIVERY };
     this.#inFlight.set(sequence, delivery);
     this.#unreleased.begin();
     if (this.#draining) this.#nak(delivery);
@@ -340,13 +340,13 @@ export class StreamIngestion {
   }
 
   #start(delivery: Delivery, call: AnyCall): void {
-    const { outages, maxDeliver } = this.#options;
-    const { message, skipReason, mayBeApplied, isRecorded } = delivery;
+    const { outages, maxDeliver, deadLetter } = this.#options;
+    const { message, skipReason, mayBeApplied, wasFree } = delivery;
     if (skipReason !== undefined) return void this.#deadLetter(delivery, skipReason);
     delivery.isActive = true;
     const outage = outages.of(call);
     // `info` is parsed for every read.
-    const mayCrash = mayBeApplied && !isRecorded && message.info.deliveryCount > maxDeliver;
+    const mayCrash = mayBeApplied && !wasFree && deadLetter !== 'drop' && message.info.deliveryCount > maxDeliver;
     if (outage !== undefined) this.#afterCall(delivery, () => this.#wait(delivery, outage));
     else if (mayCrash) void this.#recordedAttempts.run(() => this.#attemptWithRecord(delivery, call));
     else void this.#attempt(delivery, call);
@@ -400,7 +400,8 @@ export class StreamIngestion {
     delivery.isActive = false;
     delivery.mayBeApplied ||= error.outcome !== 'not-applied';
     if (!this.#canRetry(delivery)) return this.#nak(delivery);
-    if (outages.explains(error, call, previousMs)) {
+    delivery.wasFree = outages.explains(error, call, previousMs);
+    if (delivery.wasFree) {
       delivery.attempts--;
       return this.#wait(delivery, error.message);
     }
@@ -463,10 +464,13 @@ export class StreamIngestion {
    */
   async #attemptWithRecord(delivery: Delivery, call: AnyCall): Promise<void> {
     const { message } = delivery;
+    // The delivery can have waited for many others.
+    const outage = this.#options.outages.of(call);
+    if (outage !== undefined) return this.#afterCall(delivery, () => this.#wait(delivery, outage));
     if (!this.#canRetry(delivery)) return this.#afterCall(delivery, () => this.#nak(delivery));
     this.#unreleased.begin();
-    const isFirst = await this.#deadLetters.beginAttempt(message).catch(toError);
-    delivery.isRecorded = isFirst === true;
+    const isFirst = await this.#deadLetters.beginAttempt(message).then((isNew) => isNew || delivery.mayHaveRecord, toError);
+    delivery.mayHaveRecord = true;
     if (isFirst === true && this.#canRetry(delivery)) await this.#attempt(delivery, call);
     else {
       this.#scheduler.onCallEnded(delivery);
@@ -500,7 +504,7 @@ export class StreamIngestion {
 
   #complete(delivery: Delivery, outcome: 'acked' | 'deadLettered' | 'givenUp'): void {
     // Remember the message even without the lease. This gateway can acquire the lease again and get the message a second time.
-    if (!delivery.isStreamDeleted) this.#handled.add(delivery.sequence);
+    this.#handled.add(delivery.sequence, delivery.timestampNanos);
     // Without the lease, do not acknowledge: another gateway may have the message, and acknowledges it itself.
     if (this.#hasLease && !delivery.isStreamDeleted) {
       this.#counts[outcome]++;

@@ -2,16 +2,17 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { JsMsg } from 'nats';
 import { deliveryInfoReader } from '../../../src/gateway/streams/delivery-info.ts';
+import { RecentSequences } from '../../../src/gateway/streams/recent-sequences.ts';
 
 it('delivery numbers are parsed from every reply subject format of the server', () => {
   const infoOf = deliveryInfoReader('ORDERS', 'protogate');
-  const numbers = '3.9007199254740991.42.1797521605537000000.7';
+  const numbers = '3.9007199254740991.42.1797521605537.7';
   for (const reply of [
     `$JS.ACK.ORDERS.protogate.${numbers}`,
     `$JS.ACK.hub.account.ORDERS.protogate.${numbers}`,
     `$JS.ACK._.account.ORDERS.protogate.${numbers}.random`,
   ]) {
-    const place = { deliveryCount: 3, streamSequence: Number.MAX_SAFE_INTEGER, deliverySequence: 42 };
+    const place = { deliveryCount: 3, streamSequence: Number.MAX_SAFE_INTEGER, deliverySequence: 42, timestampNanos: 1797521605537 };
     assert.deepEqual(infoOf({ reply } as unknown as JsMsg), place, reply);
   }
 });
@@ -20,5 +21,17 @@ it('reply subjects of other formats are parsed by the library, and a truncated s
   const infoOf = deliveryInfoReader('ORDERS', 'protogate');
   const info = { deliveryCount: 1, streamSequence: 2, deliverySequence: 3 };
   assert.equal(infoOf({ reply: 'renamed.by.an.import', info } as unknown as JsMsg), info);
-  assert.deepEqual(infoOf({ reply: '$JS.ACK.ORDERS.protogate.1.2' } as unknown as JsMsg), { ...info, deliverySequence: 0 });
+  assert.deepEqual(infoOf({ reply: '$JS.ACK.ORDERS.protogate.1.2' } as unknown as JsMsg), {
+    ...info,
+    deliverySequence: 0,
+    timestampNanos: 0,
+  });
+});
+
+it('a handled message is not confused with the message of a recreated stream that has its sequence', () => {
+  const infoOf = deliveryInfoReader('ORDERS', 'protogate');
+  const timeOf = (time: string) => infoOf({ reply: `$JS.ACK.ORDERS.protogate.1.5.5.${time}.0` } as unknown as JsMsg).timestampNanos;
+  const handled = new RecentSequences(10);
+  handled.add(5, timeOf('1797521605537123456'));
+  assert.deepEqual([handled.has(5, timeOf('1797521605537123456')), handled.has(5, timeOf('1797521605538123456'))], [true, false]);
 });

@@ -45,6 +45,6 @@ it('a backlog waits for a program that has not started, if it has no other metho
   for (const subject of ['a.Reset', 'b.Increment', 'c.Reset', 'd.MadeUp', 'e.Increment'])
     await rig.nats.jetstream().publish(`jobs.${subject}`, '{}');
   await rig.gateway(CONFIG);
-  await elapse(3000, 'the program is down for much longer than two attempts take');
+  await elapse(7000, 'the gateway looks at the backlog after 3 s, and two attempts would follow');
   assert.equal((await streams.info('JOBS_DLQ')).state.last_seq, 0);
 });
