@@ -82,11 +82,12 @@ export class DemoSystem {
       this.missing.push(`No real ${names.join(' and ')} nodes: ${reason}`);
     }
     if (replaced.length > 0) this.missing.push('Stand-ins in TypeScript replace them. They use the same protocol.');
+    const all = [...available.map(({ kind }) => realNodes[kind]), ...replaced];
     const consul = available.length > 0 ? this.#run(() => ConsulServer.start()) : undefined;
     const [nats, ...clusters] = await Promise.all([
       this.#startNats(),
       ...available.map(async ({ kind }) => this.#startNode(kind, (await consul!).url)),
-      ...replaced.map((cluster) => startStandIn(cluster, this.#hasProgram)),
+      ...replaced.map((cluster) => startStandIn(cluster, all, this.#hasProgram)),
     ]);
     // The dashboard selects the first kind. This is Counter, as in the printed commands, if the C# cluster is the first one.
     clusters.sort((a, b) => a.dialect.localeCompare(b.dialect));
@@ -191,11 +192,11 @@ function problemWith(server: 'consul' | 'nats-server'): string | undefined {
   }
 }
 
-async function startStandIn(cluster: NodeOptions, hasProgram: boolean): Promise<RunningCluster> {
+async function startStandIn(cluster: NodeOptions, all: readonly NodeOptions[], hasProgram: boolean): Promise<RunningCluster> {
   const { name, dialect, node } = cluster;
   const kinds = kindsOf(cluster);
   const [port, gatewayPort] = [await freePort(), await freePort()];
-  const offered = standIns.filter((other) => other !== cluster).map(offeredName);
+  const offered = all.filter((other) => other !== cluster).map(offeredName);
   const others = [{ address: `127.0.0.1:${gatewayPort}`, kinds: hasProgram ? [...offered, PROGRAM_KIND] : offered }];
   const member = new StandIn({ dialect, name, port, kinds, schema: SCHEMAS, others });
   await member.join();

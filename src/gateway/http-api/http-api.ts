@@ -50,7 +50,7 @@ export interface HttpApiOptions extends ServerOptions {
   /** Maximum total size of the requests in flight, in bytes. */
   readonly maxInFlightBytes: number;
   readonly access: HttpAccess;
-  /** What to do if other machines can reach the address, and there are no rules. @default no advice */
+  /** What to do if other machines can reach the address, and no access rule exists. @default no advice */
   readonly remedyIfOpen?: string;
   /** Schedules the work on large bodies. */
   readonly turns: Turns;

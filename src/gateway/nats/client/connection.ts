@@ -194,7 +194,7 @@ export class NatsConnection {
   }
 
   /**
-   * Returns false if the message was dropped and counted: there is no connection, or the server reads too slowly.
+   * Returns false if the message was dropped and counted: the client is not connected, or the server reads too slowly.
    *
    * @param reply the reply subject of a request
    * @throws ProtogateError BAD_REQUEST if NATS cannot carry a subject or a header; TOO_LARGE, see `PublishResult`. Nothing was sent
