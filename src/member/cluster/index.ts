@@ -2,6 +2,7 @@ export { type ActorPart, addPart, type PartOwner, partsOf } from './activations/
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export type { GetResult } from './calls/actor-calls.ts';
+export { CALL_HEADER, type CallId, callIdOf } from './calls/call-id.ts';
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';

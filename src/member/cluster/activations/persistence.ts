@@ -25,10 +25,19 @@ export interface VersionedState {
  * - the signal's reason: the result is unknown, as for `UNREACHABLE`.
  */
 export interface Persistence {
+  /** Set if the store deletes a state this long after its last change, in ms. An `EventLog` refuses such a store. */
+  readonly ttlMs?: number | undefined;
   /** Returns the latest state, or undefined when there is none. */
   load(key: StateKey, signal?: AbortSignal): Promise<VersionedState | undefined>;
   /** Replaces the state if it has the expected version. `'new'` means that no state is stored yet. Returns the new version. */
   save(key: StateKey, state: Uint8Array, expected: string, signal?: AbortSignal): Promise<string>;
+  /**
+   * Resolves if the key has had the expected version at some time during this call. `'new'` means that it has no state.
+   * @default compares the version that `load` returns
+   */
+  confirm?(key: StateKey, expected: string, signal?: AbortSignal): Promise<void>;
+  /** Whether the store knows that this key had a state, which was removed. @default false */
+  wasDeleted?(key: StateKey, signal?: AbortSignal): Promise<boolean>;
   /** Deletes the state if it has the expected version. If a state is saved as `'new'` later, it gets a version that was never used before. */
   delete(key: StateKey, expected: string, signal?: AbortSignal): Promise<void>;
 }
