@@ -4,15 +4,13 @@ import { type Logger, silentLogger } from '../../src/common/logger.ts';
 import { availablePeers, eventually, type PeerKind } from '../../src/kit/testkit/index.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
-import { HERE, hasOwnNetwork, OtherMachine, UNCUT } from './two-machines.ts';
+import { CONSUL_HOST, HERE, hasOwnNetwork, Network } from '../network.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
 /** On a dead connection, TCP retransmits 25 s after the start of the outage. The next retransmission follows after 51 s. */
 const CUT_MS = 28_000;
 /** Shorter than the time until the next retransmission. */
 const RECOVERY = { timeoutMs: 17_000 };
-/** Address of one member of each cluster. The C# cluster also has a member on the gateway's machine. */
-const CUT_OFF = '10.77.2.1';
 
 const kinds = availablePeers(['csharp', 'go-p', 'go-s'])
   .filter(({ absent }) => absent === undefined)
@@ -26,16 +24,18 @@ if (hasOwnNetwork(import.meta.url)) {
       t.after(async () => {
         for (const cleanUp of cleanups.reverse()) await cleanUp();
       });
-      const machine = await OtherMachine.start();
-      cleanups.push(() => machine.stop());
-      const rig = await Rig.start({ consul: { host: UNCUT } });
+      const network = await Network.start();
+      cleanups.push(() => network.stop());
+      // It has one member of each cluster. The C# cluster also has a member on the gateway's machine.
+      const machine = await network.addMachine();
+      const rig = await Rig.start({ consul: { host: CONSUL_HOST } });
       cleanups.push(() => rig.close());
       const start = async (kind: PeerKind, host: string, within: readonly string[]) => {
         const flags = ['--host', host, ...(kind === 'csharp' ? ['--lookup', 'activator'] : ['--ttl', '15s'])];
         return (await (await rig.peer(kind, kind, { kinds: ['Hello'], flags, within })).ready).address;
       };
       const cutOff = Object.fromEntries(
-        await Promise.all(kinds.map(async (kind) => [kind, await start(kind, CUT_OFF, machine.within)] as const)),
+        await Promise.all(kinds.map(async (kind) => [kind, await start(kind, machine.host, machine.within)] as const)),
       );
       if (kinds.includes('csharp')) await start('csharp', HERE, []);
 
@@ -60,8 +60,8 @@ if (hasOwnNetwork(import.meta.url)) {
       const detail = (kind: string) => gateway.status().memberships[kind]?.detail ?? '';
       await eventually(() => callAll().then(() => true), TIMEOUT);
 
-      await machine.cut(CUT_OFF, 'both');
-      const repaired = elapse(CUT_MS, 'the network is cut').then(() => machine.heal());
+      await network.cut(machine.host, [HERE]);
+      const repaired = elapse(CUT_MS, 'the network is cut').then(() => network.heal());
       for (const kind of kinds) {
         const address = cutOff[kind] as string;
         await eventually(() => detail(kind).includes(`no reply from ${kind === 'csharp' ? '' : 'any of them: '}${address}`), TIMEOUT);

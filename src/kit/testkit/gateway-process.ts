@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { GatewayAddresses } from '../../gateway/contract.ts';
 import { eventually } from './eventually.ts';
-import { ManagedProcess, type ProcessExit } from './process.ts';
+import { ManagedProcess, type ProcessExit, type ProcessOptions } from './process.ts';
 import { inCheckout, isCheckout, programInCheckout } from './programs.ts';
 
 const COMMAND = isCheckout ? programInCheckout('src/cli/main.ts') : ['dist/cli/main.js'];
@@ -26,14 +26,14 @@ export class GatewayProcess {
    * @param isComplete false if a part of the gateway will never be ready. Then `addresses` is empty
    * @throws Error with the last log lines if the gateway exits before it is ready
    */
-  static async start(config: object, isComplete = true): Promise<GatewayProcess> {
+  static async start(config: object, isComplete = true, options: ProcessOptions = {}): Promise<GatewayProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'protogate-gateway-'));
     const file = join(folder, 'gateway.json');
     await writeFile(file, JSON.stringify(config));
     // In a checkout, tsconfig.json resolves the import of `protogate` in hosted modules.
     const cwd = inCheckout('.');
     const args = [...COMMAND, 'up', '-c', file, '--json', '--log-level', 'warn'];
-    const gateway = await ManagedProcess.start(process.execPath, args, { cwd });
+    const gateway = await ManagedProcess.start(process.execPath, args, { cwd, ...options });
     try {
       return new GatewayProcess(gateway, await addressesOf(gateway, isComplete), folder);
     } catch (error) {

@@ -12,19 +12,23 @@ export interface NatsServerOptions {
   readonly jetStream?: boolean;
   /** Additional flags for `nats-server`, such as `['--user', 'u', '--pass', 'p']`. @default [] */
   readonly flags?: readonly string[];
+  /** IP address for clients. @default '127.0.0.1' */
+  readonly host?: string;
+  /** See `ProcessOptions.within`. */
+  readonly within?: readonly string[];
 }
 
-/** A real nats-server on a free port of 127.0.0.1. */
+/** A real nats-server on a free port. */
 export class NatsServer {
   readonly url: string;
   readonly #folder: string;
-  readonly #args: readonly string[];
+  readonly #start: () => Promise<ManagedProcess>;
   #process: ManagedProcess;
 
-  private constructor(url: string, folder: string, args: readonly string[], process: ManagedProcess) {
+  private constructor(url: string, folder: string, start: () => Promise<ManagedProcess>, process: ManagedProcess) {
     this.url = url;
     this.#folder = folder;
-    this.#args = args;
+    this.#start = start;
     this.#process = process;
   }
 
@@ -32,11 +36,13 @@ export class NatsServer {
   static async start(options: NatsServerOptions = {}): Promise<NatsServer> {
     const folder = await mkdtemp(join(tmpdir(), 'protogate-nats-'));
     const port = await freePort();
-    const url = `nats://127.0.0.1:${port}`;
-    const args = ['--addr', '127.0.0.1', '--port', String(port), ...(options.flags ?? [])];
+    const { host = '127.0.0.1', within = [] } = options;
+    const url = `nats://${host}:${port}`;
+    const args = ['--addr', host, '--port', String(port), ...(options.flags ?? [])];
     if (options.jetStream) args.push('--jetstream', '--store_dir', folder);
+    const start = () => startServer(url, args, within);
     try {
-      return new NatsServer(url, folder, args, await startServer(url, args));
+      return new NatsServer(url, folder, start, await start());
     } catch (error) {
       await rm(folder, { recursive: true, force: true });
       throw error;
@@ -78,7 +84,7 @@ export class NatsServer {
   /** Kills the server and starts it on the same port, with its JetStream store. */
   async restart(): Promise<void> {
     await this.#process.kill();
-    this.#process = await startServer(this.url, this.#args);
+    this.#process = await this.#start();
   }
 
   /** Kills the server and removes its files. */
@@ -88,10 +94,10 @@ export class NatsServer {
   }
 }
 
-async function startServer(url: string, args: readonly string[]): Promise<ManagedProcess> {
-  const server = await ManagedProcess.start(programOf('nats-server'), args);
+async function startServer(url: string, args: readonly string[], within: readonly string[]): Promise<ManagedProcess> {
+  const server = await ManagedProcess.start(programOf('nats-server'), args, { within });
   try {
-    await eventually(async () => !server.running || sendsInfo(Number(new URL(url).port)), { timeoutMs: 20_000, everyMs: 50 });
+    await eventually(async () => !server.running || sendsInfo(new URL(url)), { timeoutMs: 20_000, everyMs: 50 });
     if (!server.running) throw new Error(`nats-server exited during startup:\n${server.log.slice(-10).join('\n')}`);
     return server;
   } catch (error) {
@@ -101,8 +107,8 @@ async function startServer(url: string, args: readonly string[]): Promise<Manage
 }
 
 /** Connects and returns whether the server sends its INFO line, the first line for each client. */
-async function sendsInfo(port: number): Promise<boolean> {
-  const socket = connect(port, '127.0.0.1').setTimeout(2000);
+async function sendsInfo({ port, hostname }: URL): Promise<boolean> {
+  const socket = connect(Number(port), hostname).setTimeout(2000);
   try {
     return await new Promise((resolve) => {
       socket.once('data', (data) => resolve(data.toString().startsWith('INFO ')));

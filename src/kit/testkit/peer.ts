@@ -153,9 +153,9 @@ export class Peer {
     if (absent) throw new ProtogateError('CONFIG_INVALID', absent);
     const args = ['--port', '0', '--cluster', options.cluster ?? 'test', '--consul', options.consulUrl];
     if (options.kinds) args.push('--kinds', options.kinds.join(','));
-    const [program, ...rest] = [...(options.within ?? []), ...peerCommand(options.kind), ...args, ...(options.flags ?? [])];
+    const [program, ...rest] = [...peerCommand(options.kind), ...args, ...(options.flags ?? [])];
     // The protogate peer finds its loader and tsconfig.json in the working directory.
-    return new Peer(options.kind, await ManagedProcess.start(program as string, rest, { cwd: inCheckout('.') }));
+    return new Peer(options.kind, await ManagedProcess.start(program, rest, { cwd: inCheckout('.'), within: options.within ?? [] }));
   }
 
   /**

@@ -8,6 +8,8 @@ export interface ProcessOptions {
   readonly cwd?: string;
   /** Variables in addition to those of this process. */
   readonly env?: NodeJS.ProcessEnv;
+  /** A program, with its arguments, that starts the process, such as `['nsenter', '--net=…']`. @default [] */
+  readonly within?: readonly string[];
   /** Maximum number of lines in `log`. Older lines are removed. @default 5000 */
   readonly keptLines?: number;
 }
@@ -53,7 +55,8 @@ export class ManagedProcess {
 
   /** Resolves when the program is running. @throws Error if it cannot be started */
   static async start(program: string, args: readonly string[], options: ProcessOptions = {}): Promise<ManagedProcess> {
-    const child = spawn(program, args, { stdio: 'pipe', cwd: options.cwd, env: { ...process.env, ...options.env } });
+    const [first, ...rest] = [...(options.within ?? []), program, ...args];
+    const child = spawn(first as string, rest, { stdio: 'pipe', cwd: options.cwd, env: { ...process.env, ...options.env } });
     await once(child, 'spawn');
     return new ManagedProcess(child, child.pid!, options);
   }
