@@ -359,8 +359,9 @@ const program = z.strictObject({
         .exactOptional(),
       replicas: count()
         .refine((value) => value <= 5, { error: 'must be at most 5' })
-        .describe('Number of NATS servers that store the bucket')
-        .prefault(1),
+        .describe('Number of NATS servers that store a new bucket; default: 3, or as many as the servers allow')
+        .exactOptional(),
+      maxSize: size().describe('Maximum size of a new bucket, such as 10GiB; some accounts require it; default: no limit').exactOptional(),
     })
     .describe('Store a JSON document for each identity, and send it with each request; default: no state')
     .exactOptional(),

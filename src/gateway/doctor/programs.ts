@@ -1,8 +1,8 @@
 import type { ProgramConfig } from '../config/index.ts';
 import { ProgramSubject } from '../config/program-subject.ts';
+import { bucketProblem } from '../nats/bucket-settings.ts';
 import { jetstreamErrorCode, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from '../nats/client/errors.ts';
 import type { JetStreamManager } from '../nats/client/jetstream.ts';
-import { bucketTtlProblem } from '../nats/nats-store.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { problemIn } from './finding.ts';
 
@@ -35,7 +35,7 @@ function describe(program: ProgramConfig): Finding {
 async function examineBucket(manager: JetStreamManager, bucket: string, ttlMs: number): Promise<readonly Finding[]> {
   try {
     const { config } = await manager.streams.info(`KV_${bucket}`);
-    const problem = bucketTtlProblem(bucket, Math.round(config.max_age / 1e6), ttlMs);
+    const problem = bucketProblem(config, { bucket, ttlMs });
     return problem === undefined ? [] : [problemIn(problem)];
   } catch (thrown) {
     // The gateway creates the bucket.

@@ -1,41 +1,35 @@
 import { consoleLogger } from '../../common/console-logger.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { errorFor, type Problem, withRemedy } from '../../common/problem.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
-import { formatDuration } from '../../common/units.ts';
 import { orAborted, within } from '../../common/waiting.ts';
-import { checkSize, conflict, NEW, type Persistence, unreachable, type VersionedState } from '../../member/state/persistence.ts';
-import { formatKey, type StateKey } from '../../member/state/state-key.ts';
-import { type Bucket, findOrCreateBucket } from './client/bucket.ts';
-import { NatsConnection } from './client/connection.ts';
-import { isDeleted } from './client/delete-marker.ts';
-import type { NatsTarget } from './client/dial-options.ts';
 import {
-  jetstreamErrorCode,
-  MESSAGE_TOO_LARGE,
-  natsErrorCode,
-  STREAM_NOT_FOUND,
-  toNatsError,
-  WRONG_LAST_SEQUENCE,
-} from './client/errors.ts';
+  AFTER_LOSS,
+  checkSize,
+  conflict,
+  NEW,
+  type Persistence,
+  unreachable,
+  type VersionedState,
+} from '../../member/state/persistence.ts';
+import { formatKey, type StateKey } from '../../member/state/state-key.ts';
+import type { BucketSettings } from './bucket-settings.ts';
+import { NatsConnection } from './client/connection.ts';
+import type { NatsTarget } from './client/dial-options.ts';
+import { jetstreamErrorCode, MESSAGE_TOO_LARGE, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from './client/errors.ts';
+import type { StreamInfo } from './client/jetstream.ts';
+import { BucketLost, type Entry, StateBucket } from './state-bucket.ts';
 
 /** The NATS servers, or a connection that others use too. The store does not close that one. */
 export type NatsStoreOptions = BucketOptions & (NatsTarget | { readonly connection: NatsConnection });
 
-interface BucketOptions {
-  /** Name of the KV bucket: letters, digits, `-`, `_`. Created if missing. Clusters that share a server need different buckets. */
-  readonly bucket: string;
-  /** Used when the bucket is created. With `memory`, the state is lost when the server stops. @default file */
-  readonly storage?: 'file' | 'memory';
-  /** Used when the bucket is created: number of servers that store it, 1 to 5. @default 1 */
-  readonly replicas?: number;
+interface BucketOptions extends BucketSettings {
   /**
-   * The server deletes a state this long after its last change, in ms. An existing bucket must have the same TTL. A `StoredState` does not notice
-   * the deletion: its next `save` fails with STATE_CONFLICT.
-   * @default 0 = never
+   * What happens if the bucket is deleted, purged or replaced while the store uses it. `fail`: calls reject with UNREACHABLE. `continue`: one
+   * call rejects, and then the store uses an empty bucket.
+   * @default `fail`, but `continue` with the storage `memory`
    */
-  readonly ttlMs?: number;
+  readonly afterLoss?: 'fail' | 'continue';
   /** Time limit of one request. @default 5000 */
   readonly timeoutMs?: number;
   /**
@@ -56,10 +50,8 @@ const MAX_LOADING_BYTES = 24 * 1024 ** 2;
 /** A reply contains the state as base64, and its metadata. */
 const REPLY_FACTOR = 1.4;
 const MAX_LOADS = 256;
-/** "wrong last sequence", and the error of later servers for a replicated bucket while another save is in progress. */
-const WRONG_SEQUENCE = new Set([WRONG_LAST_SEQUENCE, 10164]);
-/** "stream name already in use with a different configuration", "subjects overlap with an existing stream". */
-const CREATED_CONCURRENTLY = new Set([10058, 10065]);
+/** The settings of a bucket in use are checked again after this time, in ms. */
+const RECHECK_MS = 10_000;
 
 /** How well a bucket protects its state, according to its configuration. */
 export interface Durability {
@@ -72,9 +64,10 @@ export interface Durability {
  * then calls wait, or reject with UNREACHABLE if an attempt to connect has failed. The process can end without `close`.
  *
  * The version is the revision of the key, which is its sequence in the stream of the bucket. The
- * revisions of one key have gaps. In a recreated bucket they start at 1 again, so do not use versions of the deleted bucket.
+ * revisions of one key have gaps. The bucket also has the keys `_bucket` and `_confirmed`: see docs/persistence.md.
  */
 export class NatsStore implements Persistence {
+  readonly ttlMs: number | undefined;
   readonly #options: BucketOptions;
   readonly #connection: NatsConnection;
   readonly #ownsConnection: boolean;
@@ -83,11 +76,16 @@ export class NatsStore implements Persistence {
   readonly #removeListener: () => void;
   #loads: TaskQueue | undefined;
   #closed = false;
-  #bucket: Promise<Bucket> | undefined;
+  #bucket: StateBucket;
+  #opened: Promise<StreamInfo> | undefined;
+  /** In ms of `performance.now`. */
+  #recheckAtMs = 0;
+  #wasLogged = false;
 
   /** @throws ProtogateError CONFIG_INVALID for an invalid url */
   constructor(options: NatsStoreOptions) {
     this.#options = options;
+    this.ttlMs = options.ttlMs || undefined;
     this.#timeoutMs = options.timeoutMs ?? 5000;
     this.#logger = options.logger ?? consoleLogger();
     this.#ownsConnection = !('connection' in options);
@@ -95,15 +93,16 @@ export class NatsStore implements Persistence {
       'connection' in options
         ? options.connection
         : new NatsConnection({ ...options, name: `state in ${options.bucket}`, logger: this.#logger, ref: false });
-    // The next call opens the bucket again: a bucket in memory is lost with its server.
+    this.#bucket = this.#newBucket();
+    // The next call checks the bucket again, because the server may have lost it.
     this.#removeListener = this.#connection.onChange(() => {
-      this.#bucket = undefined;
+      this.#opened = undefined;
     });
   }
 
   /**
    * Waits for the connection, finds or creates the bucket, and logs its durability. Rejects with UNREACHABLE (no JetStream, no reply),
-   * CONFIG_INVALID (the bucket has a different TTL), or the signal's reason.
+   * CONFIG_INVALID (a setting of the bucket can lose state), or the signal's reason.
    */
   static async open(options: NatsStoreOptions, signal?: AbortSignal): Promise<NatsStore> {
     const store = new NatsStore(options);
@@ -119,39 +118,50 @@ export class NatsStore implements Persistence {
 
   /** The current settings of the bucket. The settings of an existing bucket can differ from the options. Rejects like `load`. */
   async durability(signal?: AbortSignal): Promise<Durability> {
-    const { storage, replicas } = await this.#request('open', undefined, signal, (bucket) => bucket.status());
-    return { storage, replicas };
+    const { config } = await this.#request('open', undefined, signal, (bucket) => bucket.open());
+    return { storage: config.storage, replicas: config.num_replicas };
   }
 
   async load(key: StateKey, signal?: AbortSignal): Promise<VersionedState | undefined> {
     const name = formatKey(key, '.');
-    const startedMs = performance.now();
-    const entry = await this.#request('load', key, signal, (bucket) =>
-      this.#loadQueue.run(() => {
-        // Without this, each group of loads would wait for a server that does not reply, one after the other.
-        if (performance.now() - startedMs > this.#timeoutMs) throw new Error('too many loads were slow');
-        return bucket.get(name);
-      }),
-    );
-    // A deleted key still has an entry, with its own revision.
-    if (entry === null || isDeleted(entry)) return undefined;
-    return { state: entry.value, version: String(entry.revision) };
+    const entry = await this.#request('load', key, signal, (bucket) => this.#latest(bucket, name));
+    return entry?.value && { state: entry.value, version: String(entry.revision) };
+  }
+
+  /** With replicas, this needs a majority of the servers, like a save. */
+  async confirm(key: StateKey, expected: string, signal?: AbortSignal): Promise<void> {
+    const name = formatKey(key, '.');
+    const revision = expected === NEW ? 0 : revisionOf(key, expected);
+    const holds = await this.#request('confirm', key, signal, async (bucket) => {
+      if (bucket.hasConditions) return this.#atRevision(bucket, name, revision, (actual) => bucket.holds(name, actual));
+      const entry = await this.#latest(bucket, name);
+      return revision === (entry?.value === undefined ? 0 : entry.revision);
+    });
+    if (!holds) throw conflict(key, expected);
+  }
+
+  /** True while the key has a delete marker. `nats kv compact` removes these markers. */
+  async wasDeleted(key: StateKey, signal?: AbortSignal): Promise<boolean> {
+    const name = formatKey(key, '.');
+    const entry = await this.#request('load', key, signal, (bucket) => this.#latest(bucket, name));
+    return entry !== undefined && entry.value === undefined;
   }
 
   async save(key: StateKey, state: Uint8Array, expected: string, signal?: AbortSignal): Promise<string> {
     const name = formatKey(key, '.');
     checkSize(key, state, this.#maxStateBytes);
-    const previous = expected === NEW ? undefined : revisionOf(key, expected);
-    const revision = await this.#change('save', key, expected, signal, (bucket) =>
-      previous === undefined ? create(bucket, name, state) : bucket.update(name, state, previous),
+    const previous = expected === NEW ? 0 : revisionOf(key, expected);
+    const revision = await this.#request('save', key, signal, (bucket) =>
+      this.#atRevision(bucket, name, previous, (actual) => bucket.write(name, state, actual)),
     );
+    if (!revision) throw conflict(key, expected);
     return String(revision);
   }
 
   async delete(key: StateKey, expected: string, signal?: AbortSignal): Promise<void> {
     const name = formatKey(key, '.');
-    const previousSeq = revisionOf(key, expected);
-    await this.#change('delete', key, expected, signal, (bucket) => bucket.delete(name, { previousSeq }));
+    const previous = revisionOf(key, expected);
+    if (!(await this.#request('delete', key, signal, (bucket) => bucket.write(name, undefined, previous)))) throw conflict(key, expected);
   }
 
   /** Rejects further calls. Closes the connection, unless it is one of the options. */
@@ -174,41 +184,54 @@ export class NatsStore implements Persistence {
     return Math.min(this.#options.maxStateBytes ?? limit, limit);
   }
 
-  /** The server compares the versions: `create`, `update` and `delete` set the header `Nats-Expected-Last-Subject-Sequence`. */
-  async #change<T>(
-    what: string,
-    key: StateKey,
-    expected: string,
-    signal: AbortSignal | undefined,
-    send: (bucket: Bucket) => Promise<T>,
-  ): Promise<T> {
-    try {
-      return await this.#request(what, key, signal, send);
-    } catch (error) {
-      const code = jetstreamErrorCode(error);
-      if (code !== undefined && WRONG_SEQUENCE.has(code)) throw conflict(key, expected, error);
-      if (code === MESSAGE_TOO_LARGE)
-        throw new ProtogateError('TOO_LARGE', 'the state exceeds the size limit of the bucket', { cause: error });
-      throw error;
-    }
+  async #latest(bucket: StateBucket, name: string): Promise<Entry | undefined> {
+    await bucket.reachMajority();
+    const entry = await this.#read(bucket, name);
+    if (entry === undefined) await bucket.checkId();
+    return entry;
+  }
+
+  #read(bucket: StateBucket, name: string): Promise<Entry | undefined> {
+    const startedMs = performance.now();
+    return this.#loadQueue.run(() => {
+      // Without this, each group of loads would wait for a server that does not reply, one after the other.
+      if (performance.now() - startedMs > this.#timeoutMs) throw new Error('too many loads were slow');
+      return bucket.read(name);
+    });
+  }
+
+  /** Sends a write that depends on a revision. 0 = no state: the key has no message, or a delete marker with a revision of its own. */
+  async #atRevision<T>(bucket: StateBucket, name: string, revision: number, write: (actual: number) => Promise<T>): Promise<T | undefined> {
+    if (revision > 0) return write(revision);
+    const [result] = await Promise.all([write(0), bucket.checkId()]);
+    if (result) return result;
+    const entry = await this.#read(bucket, name);
+    return entry?.value === undefined ? write(entry?.revision ?? 0) : undefined;
   }
 
   async #request<T>(
     what: string,
     key: StateKey | undefined,
     signal: AbortSignal | undefined,
-    send: (bucket: Bucket) => Promise<T>,
+    send: (bucket: StateBucket) => Promise<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
     if (this.#closed) throw new ProtogateError('STOPPED', 'the store is closed');
+    const bucket = this.#bucket;
     try {
       // The library rejects its requests when the connection is lost.
-      return await orAborted(this.#openBucket().then(send), signal);
+      return await orAborted(
+        this.#open().then(() => send(bucket)),
+        signal,
+      );
     } catch (thrown) {
       signal?.throwIfAborted();
-      // The next call recreates a deleted bucket.
-      if (isMissing(thrown)) this.#bucket = undefined;
+      if (thrown instanceof BucketLost) throw this.#unreachable(what, key, this.#afterLoss(bucket, thrown));
+      // The next call finds out whether the bucket was deleted.
+      if (isMissing(thrown)) this.#opened = undefined;
       if (thrown instanceof ProtogateError) throw thrown;
+      if (jetstreamErrorCode(thrown) === MESSAGE_TOO_LARGE && what === 'save')
+        throw new ProtogateError('TOO_LARGE', 'the state exceeds the size limit of the bucket', { cause: thrown });
       const cause = toNatsError(thrown);
       // The message of the library is only the status.
       if (natsErrorCode(cause) === 'NO_RESPONDERS') cause.message = 'the bucket was deleted, or its servers are not available (503)';
@@ -216,21 +239,44 @@ export class NatsStore implements Persistence {
     }
   }
 
+  /** Returns the cause for the caller. */
+  #afterLoss(lost: StateBucket, loss: BucketLost): Error {
+    const { bucket, storage, afterLoss = storage === 'memory' ? 'continue' : 'fail' } = this.#options;
+    // No call passes until the bucket is back.
+    if (lost === this.#bucket) this.#opened = undefined;
+    if (afterLoss === 'fail') return new Error(`${loss.message}; ${AFTER_LOSS}`);
+    if (lost === this.#bucket) {
+      this.#logger.warn({ bucket, reason: loss.message }, 'a NATS bucket has lost its data; continuing without it');
+      this.#bucket = this.#newBucket();
+    }
+    return loss;
+  }
+
+  #newBucket(): StateBucket {
+    return new StateBucket(this.#connection, this.#options, this.#timeoutMs, this.#logger);
+  }
+
   #unreachable(what: string, key: StateKey | undefined, cause: Error): ProtogateError {
     return unreachable(`NATS bucket ${this.#options.bucket}`, what, key, cause, false);
   }
 
   /** Opens the bucket once per connection. */
-  async #openBucket(): Promise<Bucket> {
+  async #open(): Promise<unknown> {
     if (this.#connection.client === undefined) await this.#connect();
-    if (this.#bucket !== undefined) return this.#bucket;
-    const opening = this.#findOrCreate();
-    this.#bucket = opening;
-    // Pending calls get the error. The next call tries again.
-    opening.catch(() => {
-      if (this.#bucket === opening) this.#bucket = undefined;
-    });
-    return opening;
+    if (this.#opened !== undefined && performance.now() < this.#recheckAtMs) return this.#opened;
+    this.#recheckAtMs = performance.now() + RECHECK_MS;
+    const opening = this.#bucket.open();
+    this.#opened ??= opening;
+    const opened = this.#opened;
+    opening.then(
+      (info) => this.#logDurability(info),
+      (thrown: unknown) => {
+        // Pending calls get the error, and the next call tries again. A repeated check stops calls only if it has found a fault.
+        const isFault = opened === opening || thrown instanceof BucketLost || thrown instanceof ProtogateError;
+        if (isFault && this.#opened === opened) this.#opened = undefined;
+      },
+    );
+    return opened;
   }
 
   /** Waits for a connection, until an attempt to connect has failed. */
@@ -242,25 +288,10 @@ export class NatsStore implements Persistence {
     if (connection.client === undefined) throw new Error(connection.status().detail);
   }
 
-  async #findOrCreate(): Promise<Bucket> {
-    const { bucket, storage = 'file', replicas = 1, ttlMs = 0 } = this.#options;
-    const open = () => findOrCreateBucket(this.#connection, bucket, this.#timeoutMs, { storage, replicas, ttl: ttlMs });
-    const kv = await open().catch((error: unknown) => {
-      // Another process created the bucket at the same time, so it exists now.
-      if (CREATED_CONCURRENTLY.has(jetstreamErrorCode(error) ?? 0)) return open();
-      if (natsErrorCode(error) === 'NO_RESPONDERS')
-        throw new Error('JetStream is not enabled: start the server with `nats-server -js`', { cause: error });
-      throw error;
-    });
-    const status = await kv.status();
-    const problem = bucketTtlProblem(bucket, status.ttl, ttlMs);
-    if (problem !== undefined) throw errorFor('CONFIG_INVALID', problem);
-    this.#logDurability(status);
-    return kv;
-  }
-
-  #logDurability({ storage, replicas }: Durability): void {
-    const { bucket, storage: wantedStorage = 'file', replicas: wantedReplicas = 1 } = this.#options;
+  #logDurability({ config: { storage, num_replicas: replicas } }: StreamInfo): void {
+    if (this.#wasLogged) return;
+    this.#wasLogged = true;
+    const { bucket, storage: wantedStorage = 'file', replicas: wantedReplicas = replicas } = this.#options;
     const fields = { bucket, storage, replicas };
     const durability =
       storage === 'memory'
@@ -272,32 +303,12 @@ export class NatsStore implements Persistence {
   }
 }
 
-/** Describes the difference between the TTL of a bucket and the configured one. Undefined if there is none. 0 = no TTL. */
-export function bucketTtlProblem(bucket: string, actualMs: number, wantedMs: number): Problem | undefined {
-  if (actualMs === wantedMs) return undefined;
-  const problem = actualMs === 0 ? 'has no TTL' : `deletes state after ${formatDuration(actualMs)}`;
-  const remedy =
-    wantedMs === 0 ? 'create it without a TTL' : `change its TTL to ${formatDuration(wantedMs)} (nats kv edit), or use another bucket`;
-  return withRemedy(`NATS bucket ${bucket} ${problem}`, remedy);
-}
-
-/** Like `create` of the library, which fails for keys that the server marked as deleted. */
-async function create(bucket: Bucket, name: string, state: Uint8Array): Promise<number> {
-  try {
-    return await bucket.create(name, state);
-  } catch (error) {
-    const entry = WRONG_SEQUENCE.has(jetstreamErrorCode(error) ?? 0) ? await bucket.get(name) : null;
-    if (entry === null || !isDeleted(entry)) throw error;
-    return bucket.update(name, state, entry.revision);
-  }
-}
-
 /** True when the stream of the bucket does not exist. Reads and saves fail with different errors then. */
 function isMissing(thrown: unknown): boolean {
   return jetstreamErrorCode(thrown) === STREAM_NOT_FOUND || natsErrorCode(thrown) === 'NO_RESPONDERS';
 }
 
-/** @throws STATE_CONFLICT for a text that cannot be a version of this store. The library would treat 0 as "any version" */
+/** @throws STATE_CONFLICT for a text that cannot be a version of this store */
 function revisionOf(key: StateKey, version: string): number {
   if (!/^[1-9]\d*$/.test(version)) throw conflict(key, version);
   return Number(version);

@@ -62,8 +62,8 @@ export class Programs implements KindSource {
     this.#requester = new Requester(connection);
     for (const { state } of config.programs) {
       if (state === undefined || this.#stores.has(state.bucket)) continue;
-      const { bucket, replicas, ttl = 0 } = state;
-      this.#stores.set(bucket, new NatsStore({ connection, bucket, replicas, ttlMs: ttl, logger }));
+      const { bucket, replicas, maxSize, ttl } = state;
+      this.#stores.set(bucket, new NatsStore({ connection, bucket, replicas, maxBucketBytes: maxSize, ttlMs: ttl, logger }));
     }
   }
 

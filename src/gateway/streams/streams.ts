@@ -127,7 +127,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, opened: Opene
     lease:
       ordered &&
       new Lease({
-        open: (signal) => openLeases(stream, connection, signal),
+        open: (signal) => openLeases(connection, logger, signal),
         key: { kind: stream, identity: durable },
         owner: `${id} ${randomUUID()}`,
         logger,
@@ -182,10 +182,7 @@ async function writableSubjects(stream: StreamInfo, deadLetters: string | undefi
   return [stream, ...found].flatMap((info) => (info === undefined ? [] : subjectsOf(info)));
 }
 
-/** Gives the lease bucket as many replicas as the stream, so that it is equally available. */
-async function openLeases(stream: string, connection: NatsConnection, signal: AbortSignal): Promise<Persistence> {
-  await connection.ready(signal);
-  const manager = await connection.jetstreamManager(API_TIMEOUT_MS);
-  const { config } = await manager.streams.info(stream);
-  return NatsStore.open({ connection, bucket: LEASE_BUCKET, replicas: config.num_replicas }, signal);
+/** A lease is worthless after some seconds, so a lost bucket must not stop the streams. */
+function openLeases(connection: NatsConnection, logger: Logger, signal: AbortSignal): Promise<Persistence> {
+  return NatsStore.open({ connection, bucket: LEASE_BUCKET, afterLoss: 'continue', logger }, signal);
 }

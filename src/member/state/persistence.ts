@@ -7,6 +7,9 @@ export type { Persistence, VersionedState } from '../cluster/index.ts';
 /** The expected version for the first `save` of a key. */
 export const NEW = 'new';
 
+/** What to do if a store has lost its data. */
+export const AFTER_LOSS = 'restore the data, or restart all processes that use the store to continue without it';
+
 export function conflict(key: StateKey, expected: string, cause?: unknown): ProtogateError {
   const problem = expected === NEW ? 'already exists' : `no longer has version ${expected}`;
   const text = `the stored state of ${nameOf(key)} ${problem}: another activation or process changed it`;

@@ -156,7 +156,7 @@ export class StreamRig {
         lease ??
         (ordered
           ? new Lease({
-              open: (signal) => NatsStore.open({ connection, bucket: 'leases' }, signal),
+              open: (signal) => NatsStore.open({ connection, bucket: 'leases', afterLoss: 'continue' }, signal),
               key: { kind: 'ORDERS', identity: 'protogate' },
               owner: randomUUID(),
               ttlMs: leaseMs,

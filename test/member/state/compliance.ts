@@ -98,6 +98,47 @@ export function storeCompliance(name: string, open: () => Promise<StoreRig>, { h
       assert.equal(text((await rig.other.load(key))?.state), 'two');
     });
 
+    test('confirms only the current version, and changes no version', async (t) => {
+      if (rig.store.confirm === undefined) return t.skip('callers load instead');
+      const key = freshKey();
+      const expectOnly = async (current: string, ...others: string[]) => {
+        await rig.store.confirm!(key, current);
+        for (const other of [...others, '0', '999999999']) await assert.rejects(rig.store.confirm!(key, other), codeIs('STATE_CONFLICT'));
+        assert.equal((await rig.other.load(key))?.version ?? NEW, current);
+      };
+      await expectOnly(NEW);
+      const first = await rig.other.save(key, bytes('one'), NEW);
+      await expectOnly(first, NEW);
+      const second = await rig.other.save(key, bytes('two'), first);
+      await expectOnly(second, first, NEW);
+      await rig.other.delete(key, second);
+      await expectOnly(NEW, first, second);
+    });
+
+    test('reports no conflict because of concurrent confirmations', async (t) => {
+      if (rig.store.confirm === undefined) return t.skip('callers load instead');
+      const use = async (key: StateKey) => {
+        let version = NEW;
+        for (let i = 0; i < 5; i++) {
+          await Promise.all([rig.store, rig.other, rig.store].map((store) => store.confirm!(key, version)));
+          const confirmed = rig.other.confirm!(key, version).catch(codeIs('STATE_CONFLICT'));
+          version = await rig.store.save(key, bytes('x'), version);
+          await confirmed;
+        }
+      };
+      await Promise.all(Array.from({ length: 10 }, () => use(freshKey())));
+    });
+
+    test('reports a key as deleted only if it has lost a state', async (t) => {
+      if (rig.store.wasDeleted === undefined) return t.skip('the store keeps no markers');
+      const key = freshKey();
+      const seen = [await rig.store.wasDeleted(key)];
+      const version = await rig.other.save(key, new Uint8Array(), NEW);
+      seen.push(await rig.store.wasDeleted(key));
+      await rig.other.delete(key, version);
+      assert.deepEqual([...seen, await rig.store.wasDeleted(key)], [false, false, true]);
+    });
+
     test('distinguishes names with special characters', async () => {
       const parts = [
         '',

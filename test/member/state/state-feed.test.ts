@@ -19,7 +19,7 @@ test('a NATS client that watches the bucket gets each version of the state with 
   const watcher = await connect({ servers: server.url });
   t.after(() => watcher.close());
   const bucket = await watcher.jetstream().views.kv('state', { bindOnly: true });
-  const feed = (await bucket.watch())[Symbol.asyncIterator]();
+  const feed = (await bucket.watch({ key: '*.*' }))[Symbol.asyncIterator]();
   const next = async () => {
     const { value: entry } = await feed.next();
     return { whose: parseKey(entry.key, '.') as StateKey, revision: entry.revision, operation: entry.operation, value: entry.value };

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { ProtogateError } from '../../../src/common/errors.ts';
+import { bucketConfig } from '../../../src/gateway/nats/bucket-settings.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore, type NatsStoreOptions } from '../../../src/gateway/nats/nats-store.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
@@ -121,16 +122,16 @@ describe('NATS KV store', () => {
   test('loads more states at the same time if they are small, and fewer if they can be large', async () => {
     const mostLoads = async (maxPayload: number, maxStateBytes?: number) => {
       let [now, most] = [0, 0];
-      const get = async () => {
+      const getMessage = async (_stream: string, { last_by_subj: subject }: { last_by_subj: string }) => {
         most = Math.max(most, ++now);
         await nextTurn();
         now--;
-        return null;
+        return { subject, seq: 1, data: STATE, header: new Map() };
       };
-      const bucket = { get, status: async () => ({ storage: 'file', replicas: 1, ttl: 0 }) };
+      const info = async () => ({ config: bucketConfig({ bucket: 'state', replicas: 1 }), state: { last_seq: 1 } });
       const connection = {
         ...{ ready: async () => {}, onChange: () => () => {}, client: { info: { max_payload: maxPayload } } },
-        jetstream: () => ({ views: { kv: async () => bucket } }),
+        jetstreamManager: async () => ({ streams: { info, getMessage } }),
       } as unknown as NatsConnection;
       const store = await NatsStore.open({ connection, bucket: 'state', ...(maxStateBytes && { maxStateBytes }) });
       await Promise.all(Array.from({ length: 1000 }, () => store.load(KEY)));
@@ -156,7 +157,7 @@ describe('NATS KV store', () => {
     const { open, logger } = await openAll(t, server, { storage: 'memory' });
     assert.deepEqual(await (await open()).durability(), { storage: 'memory', replicas: 1 });
     assert.match(logger.lines.at(-1)?.message ?? '', /lost when the servers of the bucket stop/);
-    const second = await openAll(t, server, { storage: 'file' });
+    const second = await openAll(t, server, { storage: 'memory', replicas: 3 });
     assert.deepEqual(await (await second.open()).durability(), { storage: 'memory', replicas: 1 });
     assert.equal(second.logger.lines.at(-1)?.level, 'warn');
   });

@@ -1,5 +1,5 @@
 import type { BucketEntry } from './bucket.ts';
-import type { StoredMessage, StreamMessage } from './jetstream.ts';
+import type { StreamMessage } from './jetstream.ts';
 import type { Message } from './message.ts';
 
 /**
@@ -13,6 +13,6 @@ export function isDeleteMarker({ data, headers }: Pick<Message, 'data' | 'header
 /** True when the entry marks its key as deleted. The library does not recognize the server's delete markers and returns them as empty values. */
 export function isDeleted(entry: BucketEntry): boolean {
   // `sm` is missing in the type of the library.
-  const { sm } = entry as BucketEntry & { readonly sm: StreamMessage | StoredMessage };
-  return entry.operation !== 'PUT' || isDeleteMarker({ data: sm.data, headers: 'header' in sm ? sm.header : sm.headers });
+  const { sm } = entry as BucketEntry & { readonly sm: StreamMessage };
+  return entry.operation !== 'PUT' || isDeleteMarker(sm);
 }

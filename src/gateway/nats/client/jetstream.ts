@@ -4,6 +4,8 @@ import type { Headers, Message } from './message.ts';
 export interface StreamInfo {
   readonly config: StreamConfig;
   readonly created: string;
+  /** Has a name only if the servers form a cluster. */
+  readonly cluster?: { readonly name?: string };
   readonly state: {
     readonly messages: number;
     readonly bytes: number;
@@ -35,6 +37,15 @@ export interface StreamConfig {
   readonly mirror?: { readonly name: string };
   readonly sources?: readonly { readonly name: string }[];
   readonly subject_transform?: { readonly src?: string; readonly dest: string };
+  readonly no_ack?: boolean;
+  readonly sealed?: boolean;
+  readonly allow_rollup_hdrs?: boolean;
+  readonly allow_msg_ttl?: boolean;
+  readonly allow_msg_counter?: boolean;
+  readonly allow_msg_schedules?: boolean;
+  readonly persist_mode?: string;
+  /** Since 2.11, the leader adds its version. */
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 export interface ConsumerInfo {
@@ -73,7 +84,10 @@ export interface JetStreamManager {
     /** Lists the streams that store the subject, page by page. */
     names(subject: string): { next(): Promise<string[]> };
     /** With `next_by_subj`, returns the first message from `seq` on that matches this pattern. */
-    getMessage(stream: string, query: { readonly seq: number; readonly next_by_subj?: string }): Promise<StoredMessage>;
+    getMessage(
+      stream: string,
+      query: { readonly seq: number; readonly next_by_subj?: string } | { readonly last_by_subj: string },
+    ): Promise<StoredMessage>;
     deleteMessage(stream: string, sequence: number, erase: boolean): Promise<boolean>;
   };
   readonly consumers: {
@@ -110,6 +124,8 @@ export interface StreamMessage extends Message {
 
 /** Publishes to streams. */
 export interface JetStreamClient {
+  /** `$JS.API`, or the prefix of a domain. */
+  readonly apiPrefix: string;
   publish(subject: string, data: Uint8Array, options?: Partial<StreamPublishOptions>): Promise<PublishAck>;
 }
 
@@ -127,6 +143,14 @@ export interface PublishAck {
   readonly seq: number;
   /** True when the stream dropped the message because it already has its id. */
   readonly duplicate: boolean;
+}
+
+/**
+ * Whether the reply names a message in a stream. The library accepts any JSON, from any subscriber. A replicated stream (2.10) also reports
+ * an id as a duplicate that it has refused or not stored yet, with the sequence 0.
+ */
+export function isStored({ stream, seq }: PublishAck): boolean {
+  return typeof stream === 'string' && Number.isSafeInteger(seq) && seq > 0;
 }
 
 export function nanos(ms: number): number {
