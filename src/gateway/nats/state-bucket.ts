@@ -91,7 +91,8 @@ export class StateBucket {
 
   /** Call it before `read`. A leader that is cut off from the other servers still replies to reads, but cannot complete a write. */
   readonly reachMajority = oncePerTurn(async () => {
-    if (this.#isReplicated) await this.#publish(CONFIRMATION_KEY, undefined, [DELETE]);
+    if (this.#isReplicated && !(await this.#publish(CONFIRMATION_KEY, undefined, [DELETE])))
+      throw new Error('the bucket has dropped a write');
   });
 
   /** Asks the leader, never a replica (direct get). Undefined if the key has no message. */
@@ -113,7 +114,13 @@ export class StateBucket {
 
   /** Stores a value or a delete marker. Returns its revision, or undefined if the key has another revision. 0 = it has no message. */
   write(key: string, value: Uint8Array | undefined, revision: number): Promise<number | undefined> {
-    return this.#publishIf(key, value, [[EXPECTED, String(revision)], ...(value === undefined ? [DELETE] : [])]);
+    const headers: Header[] = [[EXPECTED, String(revision)]];
+    if (value === undefined) headers.push(DELETE);
+    // With replicas, 2.9.20 and earlier compare the revision too early, and store all concurrent writes. They do store an id only once.
+    // Later servers would also remember the id of a refused write. They are recognized by a setting that exists since 2.10.
+    if (revision > 0 && this.#isReplicated && this.#info?.config.compression === undefined)
+      headers.push(['Nats-Msg-Id', `after ${revision}`]);
+    return this.#publishIf(key, value, headers);
   }
 
   /** Whether a majority agrees that the key has this revision. Needs `hasConditions`. */
@@ -178,7 +185,8 @@ export class StateBucket {
     }
   }
 
-  async #publish(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<number> {
+  /** Returns the revision. Undefined if the bucket already has the id in the headers. */
+  async #publish(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<number | undefined> {
     if (this.#wentBack !== undefined) throw this.#wentBack;
     const known = this.#highestRevision;
     const jetstream: JetStreamClient = this.#connection.jetstream(this.#timeoutMs);
@@ -187,8 +195,8 @@ export class StateBucket {
     const ack = await jetstream.publish(prefix + this.#subjectOf(key), value ?? new Uint8Array(), {
       headers: createHeaders(headers),
     });
-    if (!isStored(ack) || ack.stream !== this.#stream || ack.duplicate)
-      throw new Error('the reply is not an acknowledgement of the bucket');
+    if (!isStored(ack) || ack.stream !== this.#stream) throw new Error('the reply is not an acknowledgement of the bucket');
+    if (ack.duplicate) return undefined;
     this.#expectAtLeast(known + 1, ack.seq);
     this.#highestRevision = Math.max(this.#highestRevision, ack.seq);
     return ack.seq;

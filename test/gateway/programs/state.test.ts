@@ -177,7 +177,7 @@ describe('the state of a program', () => {
 });
 
 it('the caller gets no reply of the program if the state cannot be stored, and NATS permissions are named', async (t) => {
-  const gatewayUser = '{ user: gateway, password: p, permissions: { publish: { deny: ["$KV.>", "a-program.denied.*"] } } }';
+  const gatewayUser = '{ user: gateway, password: p, permissions: { publish: { deny: ["$KV.*.*.*", "a-program.denied.*"] } } }';
   const natsConfig = `authorization { users: [${gatewayUser}, { user: all, password: p }] }\nno_auth_user: all`;
   const rig = await Rig.forTest(t, { jetStream: true, natsConfig });
   const program = await TestProgram.start(rig, 'a-program.>');

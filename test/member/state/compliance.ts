@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { NEW, type Persistence, type StateKey } from '../../../src/member/state/index.ts';
+import { conflict } from '../../../src/member/state/persistence.ts';
 import { codeIs } from '../actor/support.ts';
 
 /** The store under test, and its server if it has one. */
@@ -28,6 +29,12 @@ export interface ServerRig {
 
 const text = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString();
 const bytes = (content: string) => new TextEncoder().encode(content);
+
+/** A store without `confirm` must support the default. */
+async function confirm(store: Persistence, key: StateKey, expected: string): Promise<void> {
+  if (store.confirm !== undefined) return store.confirm(key, expected);
+  if (((await store.load(key))?.version ?? NEW) !== expected) throw conflict(key, expected);
+}
 
 let lastIdentity = 0;
 /** A key that no other test uses. */
@@ -98,12 +105,11 @@ export function storeCompliance(name: string, open: () => Promise<StoreRig>, { h
       assert.equal(text((await rig.other.load(key))?.state), 'two');
     });
 
-    test('confirms only the current version, and changes no version', async (t) => {
-      if (rig.store.confirm === undefined) return t.skip('callers load instead');
+    test('confirms only the current version, and changes no version', async () => {
       const key = freshKey();
       const expectOnly = async (current: string, ...others: string[]) => {
-        await rig.store.confirm!(key, current);
-        for (const other of [...others, '0', '999999999']) await assert.rejects(rig.store.confirm!(key, other), codeIs('STATE_CONFLICT'));
+        await confirm(rig.store, key, current);
+        for (const other of [...others, '0', '999999999']) await assert.rejects(confirm(rig.store, key, other), codeIs('STATE_CONFLICT'));
         assert.equal((await rig.other.load(key))?.version ?? NEW, current);
       };
       await expectOnly(NEW);
@@ -115,13 +121,12 @@ export function storeCompliance(name: string, open: () => Promise<StoreRig>, { h
       await expectOnly(NEW, first, second);
     });
 
-    test('reports no conflict because of concurrent confirmations', async (t) => {
-      if (rig.store.confirm === undefined) return t.skip('callers load instead');
+    test('reports no conflict because of concurrent confirmations', async () => {
       const use = async (key: StateKey) => {
         let version = NEW;
         for (let i = 0; i < 5; i++) {
-          await Promise.all([rig.store, rig.other, rig.store].map((store) => store.confirm!(key, version)));
-          const confirmed = rig.other.confirm!(key, version).catch(codeIs('STATE_CONFLICT'));
+          await Promise.all([rig.store, rig.other, rig.store].map((store) => confirm(store, key, version)));
+          const confirmed = confirm(rig.other, key, version).catch(codeIs('STATE_CONFLICT'));
           version = await rig.store.save(key, bytes('x'), version);
           await confirmed;
         }
@@ -129,8 +134,8 @@ export function storeCompliance(name: string, open: () => Promise<StoreRig>, { h
       await Promise.all(Array.from({ length: 10 }, () => use(freshKey())));
     });
 
-    test('reports a key as deleted only if it has lost a state', async (t) => {
-      if (rig.store.wasDeleted === undefined) return t.skip('the store keeps no markers');
+    test('reports a key as deleted only if it has lost a state', async () => {
+      if (rig.store.wasDeleted === undefined) return;
       const key = freshKey();
       const seen = [await rig.store.wasDeleted(key)];
       const version = await rig.other.save(key, new Uint8Array(), NEW);

@@ -3,7 +3,8 @@ import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore, type NatsStoreOptions } from '../../../src/gateway/nats/nats-store.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
 import { ConsulStore, MemoryStore } from '../../../src/member/state/index.ts';
-import type { StoreRig } from './compliance.ts';
+import { startCluster } from '../../gateway/streams/nats-cluster.ts';
+import { freshKey, type StoreRig } from './compliance.ts';
 
 const TIMEOUT_MS = 60_000;
 /** Short, so that tests with a frozen server are fast. */
@@ -28,6 +29,23 @@ export async function natsRig(options: Partial<NatsStoreOptions> = {}): Promise<
     const [store, other] = (await Promise.all(connections.map((connection) => open(connection, TIMEOUT_MS)))) as [NatsStore, NatsStore];
     const shortTimeout = await eventually(() => open(connections[0]!, SHORT_TIMEOUT_MS), { timeoutMs: TIMEOUT_MS });
     return { store, other, shortTimeout, server, maxStateBytes: 1024 ** 2 - 256, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** Three servers. Each store uses another one. */
+export async function natsClusterRig(): Promise<StoreRig & { readonly servers: readonly NatsServer[] }> {
+  const servers = await startCluster();
+  const stores = servers.map(({ url }) => new NatsStore({ url, bucket: 'state', replicas: 3, timeoutMs: 3000, logger: silentLogger }));
+  const close = async () => {
+    for (const store of stores) store.close();
+    await Promise.all(servers.map((server) => server.stop()));
+  };
+  try {
+    for (const store of stores) await eventually(() => store.load(freshKey()).then(() => true), { timeoutMs: TIMEOUT_MS });
+    return { store: stores[0]!, other: stores[1]!, servers, maxStateBytes: 1024 ** 2 - 256, close };
   } catch (error) {
     await close();
     throw error;

@@ -37,6 +37,7 @@ export interface StreamConfig {
   readonly mirror?: { readonly name: string };
   readonly sources?: readonly { readonly name: string }[];
   readonly subject_transform?: { readonly src?: string; readonly dest: string };
+  readonly compression?: string;
   readonly no_ack?: boolean;
   readonly sealed?: boolean;
   readonly allow_rollup_hdrs?: boolean;
