@@ -20,6 +20,8 @@ export interface CallBase {
   readonly timeoutMs?: number | undefined;
   /** Whether the call is sent again although an earlier attempt may have reached the actor. `false` means at most once. @default true */
   readonly resend?: boolean | undefined;
+  /** Set if the call continues a call of another gateway. See `ClusterRequestOptions.callId`. */
+  readonly callId?: string | undefined;
   readonly signal?: AbortSignal;
 }
 

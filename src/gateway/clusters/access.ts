@@ -15,7 +15,7 @@ interface Entry {
 }
 
 /** The headers that every caller can pass to an actor, and those that gateways add. Only calls from other gateways have further ones. */
-const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-key|nats-msg-id|protogate-passed)$)/i;
+const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-key|nats-msg-id|protogate-(?:passed|stream))$)/i;
 
 /**
  * Applies the access rules (docs/nats-operating.md). Without rules, every call is allowed. As soon as one rule exists, for NATS or HTTP, only calls

@@ -304,8 +304,8 @@ export class GrainCaller implements Clusters {
   }
 
   #requestOptions(call: CallBase & { readonly method?: string }) {
-    const { signal, headers, method, resend } = call;
-    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, resend };
+    const { signal, headers, method, resend, callId } = call;
+    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, resend, callId };
   }
 
   #timeoutOf({ timeoutMs }: CallBase): number {

@@ -5,6 +5,7 @@ import type { Logger } from '../../common/logger.ts';
 import { deferred, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import {
+  CallInterrupted,
   ClientChanged,
   ClientsOnly,
   Cluster,
@@ -229,8 +230,9 @@ export class Membership {
       const isLost = error.outcome === 'unknown';
       if (isLost && options.resend === false) throw error;
       const signal = AbortSignal.any([options.signal, stopWaiting].filter((each) => each !== undefined));
+      const callId = error instanceof CallInterrupted ? error.callId : options.callId;
       const resent = this.#requireJoined(deadlineMs - performance.now(), signal).then(() =>
-        this.#send(identity, kind, message, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
+        this.#send(identity, kind, message, { ...options, callId, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
       );
       if (!isLost) return resent;
       const loss = `the gateway left ${this.clusterName} before the reply`;

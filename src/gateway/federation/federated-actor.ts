@@ -3,7 +3,7 @@ import { isNotApplied, notApplied, ProtogateError, toError } from '../../common/
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, type RootContext, Stopping, Touch } from '../../member/actor/index.ts';
-import { asRefusal, type ClusterInit, RESEND_HEADER, RefusalReply, type VirtualActor } from '../../member/cluster/index.ts';
+import { asRefusal, type ClusterInit, callIdToPassOn, RESEND_HEADER, RefusalReply, type VirtualActor } from '../../member/cluster/index.ts';
 import { toApiError } from '../api/api-error.ts';
 import { parseResend } from '../api/call-headers.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
@@ -118,7 +118,7 @@ export class FederatedActor implements VirtualActor {
         target: { identity },
         bytes: valid.request.data.length + heldBytes(identity, valid.request.typeName) + headerBytes(headers),
       }),
-      send: () => this.#call(valid, sender !== undefined, headers),
+      send: () => this.#call(valid, sender, headers),
       reply: (received) => this.#reply(received, valid, sender),
       fail: (thrown) => this.#fail(thrown, sender),
     });
@@ -151,7 +151,7 @@ export class FederatedActor implements VirtualActor {
    * Returns undefined if no reply is expected. Messages that wait for the location, and all others, take the same steps after the reply. So the
    * replies keep their order too.
    */
-  async #call({ request, method }: TranslatedRequest, expectsReply: boolean, headers: Headers | undefined): Promise<unknown> {
+  async #call({ request, method }: TranslatedRequest, sender: PID | undefined, headers: Headers | undefined): Promise<unknown> {
     let isSent = false;
     try {
       const { home, entry, timeoutMs: maxMs } = this.#kind;
@@ -175,7 +175,7 @@ export class FederatedActor implements VirtualActor {
             `the members needed more than ${timeoutMs} ms to activate ${home.name}/${this.#identity}`,
           );
       }
-      if (!expectsReply) return home.tell(this.#identity, request, forwarded);
+      if (sender === undefined) return home.tell(this.#identity, request, forwarded);
       const kind = home.requireFullName();
       const resend = this.#kind.resend && parseResend(headers?.[RESEND_HEADER]);
       isSent = true;
@@ -184,6 +184,7 @@ export class FederatedActor implements VirtualActor {
         headers: forwarded,
         method: method?.name,
         resend,
+        callId: callIdToPassOn(this.#root, headers, sender),
       });
     } catch (error) {
       throw isSent ? error : notApplied(error);

@@ -7,7 +7,7 @@ import type { Resolved } from '../api/clusters.ts';
 import { grainMetadata, grainReason } from '../api/grain-reason.ts';
 import { type IncomingCall, OK } from '../calls/call-path.ts';
 import { requestName } from '../clusters/reply-errors.ts';
-import { readMessageHeaders } from '../nats/call-headers.ts';
+import { callIdIn, readMessageHeaders } from '../nats/call-headers.ts';
 import type { PublishResult } from '../nats/client/connection.ts';
 import { createHeaders, type Headers, type Message, sizeOf } from '../nats/client/message.ts';
 import { subjectProblem } from '../nats/client/outgoing-check.ts';
@@ -66,7 +66,8 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
       const part = data.length === bytes ? 'the body has' : 'the headers have';
       throw new ProtogateError('TOO_LARGE', `${part} ${bytes} bytes, the limit is ${maxPayloadBytes} (limits.maxPayload)`);
     }
-    this.#call = callOf(message, this.#headers);
+    const call = callOf(message, this.#headers);
+    this.#call = this.#headers.isFromGateway ? { callId: callIdIn(message), ...call } : call;
     return this.#call;
   }
 

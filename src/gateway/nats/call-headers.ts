@@ -1,8 +1,9 @@
 import { ProtogateError } from '../../common/errors.ts';
+import { CALL_HEADER } from '../../member/cluster/index.ts';
 import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { checkHeaderValue, headerProblem } from './client/header-decoder.ts';
-import type { Headers } from './client/message.ts';
+import type { Headers, Message } from './client/message.ts';
 
 /** Every request to a program has this header. If a gateway receives it, another gateway uses this one as a program (docs/programs.md). */
 export const KIND_HEADER = 'Grain-Kind';
@@ -10,11 +11,28 @@ export const KIND_HEADER = 'Grain-Kind';
 /** These headers describe the actor in the sending gateway. They say nothing about the target in this one. */
 const OF_SENDER = /^grain-(?:kind|method|membership|attempt)$/i;
 /** Gateways and NATS set these headers themselves. `Nats-Msg-Id` is the idempotency key of a message from a stream. */
-const RESERVED = /^(?:grain-|nats-(?!msg-id$)|content-type$|accept$)/i;
+const RESERVED = /^(?:grain-|nats-(?!msg-id$)|content-type$|accept$|protogate-call$)/i;
 
 /** Whether a header of an actor message can be sent over NATS under the same name. */
 export function isCallerHeader(name: string): boolean {
   return !RESERVED.test(name);
+}
+
+/**
+ * Returns the header that names the call in a request to a program. It is valid only on this subject. So a program that passes its headers on does
+ * not give the id to its own calls.
+ */
+export function callIdHeader(subject: string, callId: string): readonly [name: string, value: string] {
+  return [CALL_HEADER, `${subject} ${callId}`];
+}
+
+/**
+ * Returns the id in the request of another gateway. Any NATS client can claim to be a gateway. So the result never equals an id that a member
+ * has chosen, and can only match other requests over NATS, like an `Idempotency-Key`.
+ */
+export function callIdIn({ headers, subject }: Message): string | undefined {
+  const value = headers?.get(CALL_HEADER);
+  return value?.startsWith(`${subject} `) ? `nats ${value.slice(subject.length + 1)}` : undefined;
 }
 
 /** Like `readCallHeaders`, for a NATS message. @throws ProtogateError BAD_REQUEST, also if the headers could not be decoded */

@@ -4,7 +4,7 @@ import { InFlight } from '../../common/in-flight.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
-import type { ClusterInit, VirtualActor } from '../../member/cluster/index.ts';
+import { type ClusterInit, callIdToPassOn, type VirtualActor } from '../../member/cluster/index.ts';
 import { MultipleActivations } from '../../member/dialects/index.ts';
 import type { CallPath } from '../calls/call-path.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
@@ -62,10 +62,15 @@ export class ProgramActor implements VirtualActor {
     if (message instanceof Stopping) return this.#stop();
     // The actor system replies to a Touch.
     if (message instanceof EncodedMessage || (sender !== undefined && !(message instanceof Touch)))
-      this.#accept(message, new Caller(this.#init, sender, this.#kind.logger), headers);
+      this.#accept(
+        message,
+        new Caller(this.#init, sender, this.#kind.logger),
+        headers,
+        callIdToPassOn(this.#init.cluster, headers, sender),
+      );
   }
 
-  #accept(message: unknown, caller: Caller, headers: Headers | undefined): void {
+  #accept(message: unknown, caller: Caller, headers: Headers | undefined, callId: string | undefined): void {
     const { program, path } = this.#kind;
     const { kind, identity } = this.#init;
     let call: ProgramCall;
@@ -74,7 +79,7 @@ export class ProgramActor implements VirtualActor {
       admit: (_, observed) => {
         caller.observed = observed;
         if (!(message instanceof EncodedMessage)) throw onlyCalls(kind);
-        call = program.read(message, identity, observed.traced(headers));
+        call = program.read(message, identity, observed.traced(headers), callId);
         caller.call = call;
       },
       load: () => ({ target: call, bytes: call.bytes }),

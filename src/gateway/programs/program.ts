@@ -99,7 +99,7 @@ export class Program {
   }
 
   /** Must be fast, because it runs in the mailbox. @throws GrainError (not a valid call); ProtogateError BAD_REQUEST, TOO_LARGE; ForwardingLoop */
-  read(message: EncodedMessage, identity: string, ofCaller: Headers | undefined): ProgramCall {
+  read(message: EncodedMessage, identity: string, ofCaller: Headers | undefined, callId?: string): ProgramCall {
     const { kind, in: membership, contentType } = this.#options.config;
     const timeoutMs = this.#timeoutOf(ofCaller);
     const { method, data } = this.#readCall(message);
@@ -108,7 +108,7 @@ export class Program {
     const subject = this.#subject.of(identity, method.name);
     const resend = parseResend(ofCaller?.[RESEND_HEADER]);
     const headers = callHeaders(
-      { kind, identity, method: method.name, membership, contentType, resend },
+      { kind, identity, method: method.name, membership, contentType, resend, subject, callId },
       withPassedEntry(ofCaller, this.#entry),
     );
     const bytes = size + heldBytes(identity, subject);

@@ -3,7 +3,7 @@ import type { Headers as ActorHeaders } from '../../member/actor/index.ts';
 import { RESEND_HEADER } from '../../member/cluster/index.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type { ContentType } from '../api/cluster-client.ts';
-import { isCallerHeader, KIND_HEADER } from '../nats/call-headers.ts';
+import { callIdHeader, isCallerHeader, KIND_HEADER } from '../nats/call-headers.ts';
 import { createHeaders, type Headers } from '../nats/client/message.ts';
 import { MAX_HEADER_LINES } from '../nats/index.ts';
 import { escapeToken } from '../nats/subject.ts';
@@ -23,13 +23,17 @@ export interface RequestInfo {
   readonly membership: string;
   readonly contentType: ContentType;
   readonly resend: boolean;
+  readonly subject: string;
+  /** See `callIdToPassOn`. */
+  readonly callId: string | undefined;
 }
 
 /**
  * Returns the headers that are the same in all attempts of a call.
  * @throws ProtogateError BAD_REQUEST if the caller has sent too many headers
  */
-export function callHeaders({ kind, identity, method, membership, contentType, resend }: RequestInfo, ofCaller: ActorHeaders): HeaderList {
+export function callHeaders(request: RequestInfo, ofCaller: ActorHeaders): HeaderList {
+  const { kind, identity, method, membership, contentType, resend, subject, callId } = request;
   const passedOn = Object.entries(ofCaller).filter(([name]) => isCallerHeader(name));
   if (passedOn.length > MAX_CALLER_HEADERS)
     throw new ProtogateError('BAD_REQUEST', `${passedOn.length} headers are too many for NATS; the maximum is ${MAX_CALLER_HEADERS}`);
@@ -40,6 +44,7 @@ export function callHeaders({ kind, identity, method, membership, contentType, r
     ['Grain-Membership', membership],
     ['Content-Type', contentType],
     ...(resend ? [] : [[RESEND_HEADER, 'false'] as const]),
+    ...(callId === undefined ? [] : [callIdHeader(subject, callId)]),
     ...passedOn,
   ];
 }

@@ -20,11 +20,11 @@ const MAX_SUMMARY_BYTES = 100;
 
 /**
  * Returns the message id that the grain gets. It is the same for every delivery. A replayed message keeps its first id. Other messages have the id
- * from the publisher, or an id made of stream and sequence.
+ * from the publisher, or an id made of stream, sequence and time. The time is needed because the sequences of a recreated stream start at 1 again.
  */
-export function messageIdOf(headers: Headers | undefined, stream: string, sequence: number): string {
+export function messageIdOf(headers: Headers | undefined, stream: string, sequence: number, timestampNanos: number): string {
   const given = headers?.get(MESSAGE_ID) || headers?.get(NATS_ID);
-  return given || `${stream}:${sequence}`;
+  return given || `${stream}:${sequence}:${Math.floor(timestampNanos / 1e6)}`;
 }
 
 /** Why a message could not be handled. */
@@ -55,7 +55,7 @@ export function deadLetterHeaders(message: StreamMessage, durable: string, { err
     Durable: durable,
     Sequence: info.streamSequence,
     Subject: subject,
-    Id: printable(messageIdOf(message.headers, info.stream, info.streamSequence)),
+    Id: printable(messageIdOf(message.headers, info.stream, info.streamSequence, info.timestampNanos)),
     Code: error.code,
     Reason: printable(error.textForCaller),
     Outcome: outcome,

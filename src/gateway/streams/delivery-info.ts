@@ -16,7 +16,7 @@ const DOT = '.'.charCodeAt(0);
 const ZERO = '0'.charCodeAt(0);
 
 /**
- * Parses the reply subject, `$JS.ACK.…<stream>.<durable>.<count>.<sequence>.<delivery>.<time>.…`, without allocating strings. The library's `info` creates
+ * Parses the reply subject, `$JS.ACK.…<stream>.<durable>.<count>.<sequence>.<delivery>.<time>.…`, with only one new string. The library's `info` creates
  * a dozen strings per message, so it is only used for other formats.
  */
 export function deliveryInfoReader(stream: string, durable: string): (message: StreamMessage) => DeliveryInfo {
@@ -32,6 +32,8 @@ export function deliveryInfoReader(stream: string, durable: string): (message: S
       at++;
       return number;
     };
-    return { deliveryCount: next(), streamSequence: next(), deliverySequence: next(), timestampNanos: next() };
+    // The time has more digits than a number. It must be rounded as in the library, because it is part of the id of the message.
+    const time = () => Number.parseInt(reply.slice(at), 10) || 0;
+    return { deliveryCount: next(), streamSequence: next(), deliverySequence: next(), timestampNanos: time() };
   };
 }

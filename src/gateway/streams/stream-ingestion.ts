@@ -4,6 +4,7 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { unlessAborted } from '../../common/waiting.ts';
+import { STREAM_HEADER } from '../../member/cluster/index.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ContentType } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
@@ -314,7 +315,7 @@ export class StreamIngestion {
     delivery.isScheduled = true;
     let call: AnyCall;
     try {
-      call = this.#parseCall(delivery.message, delivery.sequence);
+      call = this.#parseCall(delivery.message, delivery.sequence, delivery.timestampNanos);
     } catch (thrown) {
       void this.#deadLetter(delivery, apiErrorOf(thrown));
       return;
@@ -322,12 +323,14 @@ export class StreamIngestion {
     this.#scheduler.add(delivery, call);
   }
 
-  #parseCall(message: Message, sequence: number): AnyCall {
+  /** @param timestampNanos not needed for a dead letter, which has its id, and for a call that is not sent */
+  #parseCall(message: Message, sequence: number, timestampNanos = 0): AnyCall {
     const { clusters, callOf, contentType, admit, stream } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
-    const id = messageIdOf(message.headers, stream, sequence);
+    const id = messageIdOf(message.headers, stream, sequence, timestampNanos);
     checkHeaderValue(message.headers, 'Nats-Msg-Id', id);
-    const passedOn = { 'Nats-Msg-Id': id, ...headers.passedOn };
+    // A message from another gateway has headers with these names too.
+    const passedOn = Object.assign({}, headers.passedOn, { 'Nats-Msg-Id': id, [STREAM_HEADER]: stream });
     const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
     try {
       admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));

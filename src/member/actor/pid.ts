@@ -8,11 +8,21 @@ export class PID {
   readonly id: string;
   /** 0 = no request. */
   readonly requestId: number;
+  readonly #origin: string | undefined;
 
-  constructor(address: string, id: string, requestId = 0) {
+  constructor(address: string, id: string, requestId = 0, origin?: string) {
     this.address = address;
     this.id = id;
     this.requestId = requestId;
+    this.#origin = origin;
+  }
+
+  /**
+   * For the sender of a request from another node: who has chosen `requestId`. Together they name the request, also if another process starts at
+   * the same address. Undefined if that is not known.
+   */
+  get origin(): string | undefined {
+    return this.#origin;
   }
 
   /** Compares address and id, not the request id. */

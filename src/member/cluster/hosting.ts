@@ -61,7 +61,7 @@ export class Hosting implements Role {
       dialect,
       kinds: options.kinds ?? [],
       pubSub,
-      memberIdAt: (address) => members.byAddress(address)?.id,
+      isMember: (address) => members.byAddress(address) !== undefined,
     });
     for (const name of kinds.keys()) remote.hostedKinds.add(name);
     this.activations = new Activations({

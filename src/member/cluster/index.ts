@@ -2,14 +2,14 @@ export { type ActorPart, addPart, type PartOwner, partsOf } from './activations/
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export type { GetResult } from './calls/actor-calls.ts';
-export { CALL_HEADER, type CallId, callIdOf } from './calls/call-id.ts';
+export { CALL_HEADER, type CallId, callIdOf, callIdToPassOn, STREAM_HEADER } from './calls/call-id.ts';
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';
 export { argumentProblem, readMethodCall } from './calls/method-call.ts';
 export { asRefusal, errorAfterLoss, RESEND_HEADER, RefusalReply, replyAfterLoss, withOutcomeOf } from './calls/outcome.ts';
 export { ProtobufCodec } from './calls/protobuf-codec.ts';
-export type { ClusterRequestOptions } from './calls/request.ts';
+export { CallInterrupted, type ClusterRequestOptions } from './calls/request.ts';
 export { ClientChanged } from './client.ts';
 export { Cluster } from './cluster.ts';
 export type { ClusterOptions } from './cluster-options.ts';

@@ -42,6 +42,8 @@ export interface DeliveryDeps {
   readonly memberRequests: ReadonlySet<string>;
   /** See `PeerTraits`. */
   readonly sentOnce?: string | undefined;
+  /** See `PeerTraits`. */
+  readonly requestSlots?: number | undefined;
   /** Whether peers can read a DeadLetterResponse. Kotlin cannot. */
   readonly reportsMissing: boolean;
   /** See `RemoteOptions`. */
@@ -279,8 +281,8 @@ export class Delivery {
 
   /** Members also forward requests of other members. */
   #senderOf(envelope: ReceivedEnvelope, caller: Caller): PID | undefined {
-    const { peers, system } = this.#deps;
-    const sender = senderOf(envelope, caller.address, system.address);
+    const { peers, system, requestSlots } = this.#deps;
+    const sender = senderOf(envelope, caller, system.address, requestSlots);
     if (sender === undefined || caller.isKnown || caller instanceof AnonymousCaller) return sender;
     this.#checkNotMember(sender, caller);
     // The proxy of an actor on a C# client (see `Clients`).
@@ -405,14 +407,15 @@ function terminatedAt(peerAddress: string, terminated: Terminated): Terminated {
   return who.address === LOCAL_ADDRESS ? new Terminated(new PID(peerAddress, who.id, who.requestId), why) : terminated;
 }
 
-function senderOf(envelope: ReceivedEnvelope, peerAddress: string, ownAddress: string): PID | undefined {
+function senderOf(envelope: ReceivedEnvelope, caller: Caller, ownAddress: string, slots: number | undefined): PID | undefined {
   const { sender } = envelope;
   if (sender === undefined) return undefined;
-  const address = sender.address === '' || sender.address === LOCAL_ADDRESS ? peerAddress : sender.address;
+  const address = sender.address === '' || sender.address === LOCAL_ADDRESS ? caller.address : sender.address;
   // Without an address, the reply would go to an actor of this node, or nowhere.
   if (address === '')
     throw new Error(`the sender ${excerpt(sender.id)} has no address: a Kotlin node must call Remote.start before it spawns actors`);
   // A Kotlin actor has passed on a message of this node, together with its sender (see `LocalAddresses`).
   const isOwn = address[ownAddress.length] === '#' && address.startsWith(ownAddress);
-  return new PID(isOwn ? ownAddress : address, sender.id, envelope.senderRequestId || sender.requestId);
+  const requestId = envelope.senderRequestId || sender.requestId;
+  return new PID(isOwn ? ownAddress : address, sender.id, requestId, caller.origins.of(address, sender.id, requestId, slots));
 }

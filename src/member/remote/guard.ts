@@ -61,6 +61,11 @@ export interface PeerTraits {
    * gossip).
    */
   readonly sentOnce?: string;
+  /**
+   * The peer has this many slots for its pending requests. The request id of a slot grows by this number with each use (C#).
+   * @default the peer does not number its requests in this way
+   */
+  readonly requestSlots?: number;
 }
 
 /** For unknown peers. The guard then refuses only messages that harm every peer. */

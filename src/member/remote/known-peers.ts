@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { MESSAGE_BYTES } from '../../common/byte-budget.ts';
 import type { Clock, Timer } from '../actor/clock.ts';
 import { isClientAddress } from './clients.ts';
+import { RequestOrigins } from './request-origins.ts';
 
 /** Prefix of the secret ids. A member sends a message to such an id to prove that it opened the stream. */
 const PROOF_PREFIX = 'proof$';
@@ -31,12 +32,14 @@ export class Caller {
 
   /** For logs. */
   readonly name: string;
+  readonly origins: RequestOrigins;
 
   constructor(memberId: string, address: string, isKnown: boolean, name = address) {
     this.memberId = memberId;
     this.address = address;
     this.isKnown = isKnown;
     this.name = name;
+    this.origins = new RequestOrigins(memberId, address);
   }
 }
 

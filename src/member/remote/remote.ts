@@ -188,6 +188,7 @@ export class Remote {
       topicRequests: traits.topicRequests,
       memberRequests: traits.memberRequests,
       sentOnce: traits.sentOnce,
+      requestSlots: traits.requestSlots,
       serialization,
       stats,
       logger,

@@ -9,8 +9,8 @@ import { hasSecretForm } from './replies.ts';
 export class UnprovenSender extends PID {
   readonly caller: Caller;
 
-  constructor({ address, id, requestId }: PID, caller: Caller) {
-    super(address, id, requestId);
+  constructor({ address, id, requestId, origin }: PID, caller: Caller) {
+    super(address, id, requestId, origin);
     this.caller = caller;
   }
 

@@ -7,6 +7,8 @@ import { before, describe, it } from 'node:test';
 import type { ProtogateError } from '../../../src/common/errors.ts';
 import type { RunningGateway } from '../../../src/gateway/contract.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
+import { type Context, EncodedMessage } from '../../../src/member/actor/index.ts';
+import { callIdOf } from '../../../src/member/cluster/index.ts';
 import { elapse } from '../../elapse.ts';
 import { openRaw } from '../../member/remote/raw-peer.ts';
 import { Rig } from '../rig.ts';
@@ -17,6 +19,11 @@ const rig = await Rig.forFile();
 describe('a gateway', () => {
   const gateways: RunningGateway[] = [];
   const self = (gateway: RunningGateway) => gateway.clusters.members().find((member) => member.self);
+  /** The ids of the attempts that `Recorder` has received. It replies only to a second attempt. */
+  const callIds: unknown[] = [];
+  const receive = (ctx: Context) => {
+    if (ctx.message instanceof EncodedMessage && callIds.push(callIdOf(ctx, ctx.headers, ctx.sender)) === 2) ctx.respond(ctx.message);
+  };
 
   before(async () => {
     const port = await freePort();
@@ -28,7 +35,8 @@ describe('a gateway', () => {
     const membership = rig.membership('evictions', { dialect: 'csharp', role: 'member' });
     gateways.push(await rig.gateway({ memberships: [{ ...membership, ...addresses }] }));
     gateways.push(await rig.gateway({ memberships: [{ ...membership, listen: `127.0.0.1:${await freePort()}` }], host: 'demo/host.ts' }));
-    await eventually(() => gateways.every((gateway) => gateway.clusters.members().length === 2));
+    await rig.join('evictions', { dialect: 'csharp', kinds: [{ names: 'Recorder', create: () => ({ receive }) }] });
+    await eventually(() => gateways.every((gateway) => gateway.clusters.members().length === 3));
   });
 
   const rejoins = async (gateway: RunningGateway, former: string) => {
@@ -47,10 +55,10 @@ describe('a gateway', () => {
   };
 
   /** Calls a kind of the second gateway. */
-  const greet = (gateway: RunningGateway, timeoutMs: number) => {
+  const greet = (gateway: RunningGateway, timeoutMs: number, other = {}) => {
     const json = 'application/json' as const;
     const call = { kind: 'Hello', identity: 'x', method: 'SayHello', contentType: json, accept: json, body: Buffer.from('{}') };
-    return gateway.clusters.call({ ...call, headers: {}, timeoutMs });
+    return gateway.clusters.call({ ...call, headers: {}, timeoutMs, ...other });
   };
 
   /** Calls a kind of the second gateway repeatedly until the promise settles. @returns the codes of all calls */
@@ -71,11 +79,14 @@ describe('a gateway', () => {
     const gateway = gateways[0] as RunningGateway;
     const { id, address } = self(gateway) as { id: string; address: string };
     const service = `evictions-${id}@${address}`;
+    const interrupted = greet(gateway, 60_000, { kind: 'Recorder', method: '-', messageType: 'hello.HelloRequest' });
+    await eventually(() => callIds.length === 1);
     const removed = await fetch(`${rig.consul.url}/v1/agent/service/deregister/${service}`, { method: 'PUT' });
     assert.equal(removed.status, 200);
     const waiting = eventually(() => !gateway.status().ready).then(() => greet(gateway, 30_000));
     const codes = await codesUntil(gateway, rejoins(gateway, id));
-    await waiting;
+    await Promise.all([waiting, interrupted]);
+    assert.deepEqual(callIds, [callIds[0], callIds[0]], 'a call that is sent again after the join keeps its id');
     assert.ok(codes.has('UNREACHABLE'));
     assert.ok(!codes.has('NO_SUCH_KIND'), 'the gateway cannot know the kinds while it is not a member');
     assert.equal(self(gateway)?.address, address, 'keeps its address');

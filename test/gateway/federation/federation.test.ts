@@ -7,6 +7,7 @@ import type { GatewayState } from '../../../src/gateway/dashboard/gateway-state.
 import {
   type Cluster,
   type ClusterKind,
+  type Context,
   type DialectName,
   EncodedMessage,
   PID,
@@ -18,6 +19,7 @@ import {
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { moduleInCheckout } from '../../../src/kit/testkit/programs.ts';
 import { MessageEnvelope } from '../../../src/member/actor/index.ts';
+import { callIdOf } from '../../../src/member/cluster/index.ts';
 import { ConsulProxy } from '../../member/providers/consul-proxy.ts';
 import { counter, failing, hello, slow } from '../demo-kinds.ts';
 import { Rig } from '../rig.ts';
@@ -44,14 +46,19 @@ describe('federation', () => {
   let go: Cluster;
   let gateway: RunningGateway;
   const received: string[] = [];
+  const callIds: unknown[] = [];
 
   before(async () => {
     rig = await Rig.start();
     const recorder = {
       names: 'Recorder',
-      create: () => ({
-        receive: ({ message }: { message: unknown }) => {
-          if (message instanceof EncodedMessage) received.push(Buffer.from(message.data).toString('latin1', 2));
+      create: ({ identity }: { identity: string }) => ({
+        receive: (ctx: Context) => {
+          const { message, headers, sender } = ctx;
+          if (!(message instanceof EncodedMessage)) return;
+          if (identity !== 'ids') return void received.push(Buffer.from(message.data).toString('latin1', 2));
+          callIds.push(callIdOf(ctx, headers, sender)?.text);
+          ctx.respond(message);
         },
       }),
     };
@@ -175,6 +182,13 @@ describe('federation', () => {
     const { pid } = await csharp.get('repeated', 'hello.Counter');
     for (let i = 0; i < 2; i++) csharp.system.root.send(pid!, call);
     assert.equal((await CounterClient.of(csharp, 'repeated').increment({ delta: 1n })).value, 2n);
+  });
+
+  it('forwards the id of a call', async () => {
+    const message = new EncodedMessage('hello.HelloRequest', new Uint8Array(0));
+    for (const options of [{}, { callId: 'first attempt' }, { headers: { 'idempotency-key': 'k' } }])
+      await csharp.request('ids', 'Recorder', message, options);
+    assert.match(callIds.join(), new RegExp(`^${csharp.address}/${csharp.memberId}/\\d+,first attempt,k$`));
   });
 
   it('refuses an argument of another type', async () => {

@@ -3,14 +3,17 @@ import { after, before, describe, it } from 'node:test';
 import { CounterClient, FailingClient, HelloClient, SlowClient } from '../../../demo/gen/hello_grain.ts';
 import { Hello } from '../../../demo/gen/hello_pb.ts';
 import { type Cluster, defineGrain } from '../../../src/index.ts';
+import { callIdOf } from '../../../src/member/cluster/index.ts';
 import { failing } from '../demo-kinds.ts';
 import { Rig } from '../rig.ts';
 import { CLIENT, TestProgram } from './test-program.ts';
 
-/** Replies with its identity and the headers that it has received. */
+/** Replies with its identity, the headers that it has received, and the id of the call. */
 const mirror = defineGrain({
   service: Hello,
-  create: ({ identity }) => ({ sayHello: (_, { headers }) => ({ message: JSON.stringify({ identity, headers }) }) }),
+  create: ({ identity, cluster }) => ({
+    sayHello: (_, { headers, sender }) => ({ message: JSON.stringify({ identity, headers, id: callIdOf(cluster, headers, sender) }) }),
+  }),
 });
 
 describe('a program that is another gateway', () => {
@@ -66,6 +69,26 @@ describe('a program that is another gateway', () => {
     const headers = { tenant: 'north', 'x-user': 'Jörg', 'Idempotency-Key': '7', traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` };
     const passed = 'Hello in east-cs to grain.Hello.{identity}.{method}';
     assert.deepEqual((await received(csharp, 'a', headers)).headers, { ...headers, 'protogate-passed': passed });
+  });
+
+  it('gives all attempts of a call one id, and each call another one', async () => {
+    for (const cluster of [csharp, go]) {
+      const idOf = async (callId?: string) => JSON.parse((await HelloClient.of(cluster, 'a').sayHello({}, { callId })).message).id.text;
+      assert.equal(await idOf('first attempt'), await idOf('first attempt'));
+      assert.equal(new Set([await idOf('first attempt'), await idOf('other'), await idOf(), await idOf()]).size, 4);
+    }
+  });
+
+  it('lets no NATS client choose the id of a call from a member, or reuse the id in a request that it has received', async () => {
+    const idOf = async (fields: Record<string, string>) =>
+      JSON.parse(String((await rig.request('grain.Hello.a.SayHello', {}, fields))['message']));
+    const asGateway = { 'Grain-Kind': 'Hello' };
+    for (const forged of [{ 'protogate-call': 'grain.Hello.a.SayHello x' }, { 'protogate-call': 'actor.Slow.a.Sleep x', ...asGateway }]) {
+      const [first, second] = [await idOf(forged), await idOf(forged)];
+      assert.notEqual(first.id.text, second.id.text);
+      assert.equal(first.headers?.['protogate-call'], undefined);
+    }
+    assert.equal((await idOf({ 'protogate-call': 'grain.Hello.a.SayHello x', ...asGateway })).id.text, 'nats x');
   });
 
   it('passes on only the headers that its access rules allow', async () => {

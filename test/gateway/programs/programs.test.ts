@@ -57,7 +57,9 @@ describe('a program in a C# cluster', () => {
     const { subject, text, headers, timeoutMs } = await hello.reply({ message: 'Hi' });
     assert.equal((await call).message, 'Hi');
     assert.deepEqual([subject, text], ['actor.Hello.Roger%201%2E0.SayHello', '{"name":"Ann"}']);
-    assert.deepEqual(headers, {
+    const { 'protogate-call': callId, ...others } = headers;
+    assert.ok(callId?.startsWith(`${subject} ${csharp.address}/${csharp.memberId}/`), callId);
+    assert.deepEqual(others, {
       ...{ 'Grain-Kind': 'Hello', 'Grain-Identity': 'Roger 1.0', 'Grain-Method': 'SayHello', 'Grain-Membership': 'dotnet' },
       ...{ 'Grain-Timeout': `${timeoutMs}ms`, 'Grain-Attempt': '1', 'Content-Type': 'application/json', tenant: 'north', traceparent },
       'protogate-passed': 'Hello in dotnet to actor.Hello.{identity}.{method}',

@@ -156,8 +156,22 @@ describe('dead letters', () => {
     });
     const jetstreamManager = () => connection.jetstreamManager(5000);
     const slow = Object.create(connection, { jetstream: { value: jetstream }, jetstreamManager: { value: jetstreamManager } });
+    const { streamTime } = await letters.read(DLQ, 1);
     await rig.deadLetters(slow).replay(DLQ, 1);
-    assert.deepEqual(await idsAfter(sequences[0]!), [`ORDERS:${sequences[0]}`]);
+    assert.deepEqual(await idsAfter(sequences[0]!), [`ORDERS:${sequences[0]}:${Date.parse(streamTime)}`]);
+  });
+
+  it('reach the actor with the same id and stream when they are replayed', async () => {
+    const seen: unknown[] = [];
+    const clusters = new StreamClient(({ headers }) => void (seen.push(headers) === 1 && fail('BAD_REQUEST')));
+    const { connection } = await rig.open({ clusters, deadLetter: DLQ });
+    await rig.publish('a', 'one', { 'Grain-Kind': 'Hello', 'protogate-stream': 'OTHER' });
+    await eventually(async () => assert.equal(await stored(), 1), PATIENT);
+    const letters = rig.deadLetters(connection);
+    const { id } = await letters.read(DLQ, 1);
+    await letters.replay(DLQ, 1);
+    const headers = { 'Nats-Msg-Id': id, 'protogate-stream': 'ORDERS' };
+    await eventually(() => assert.deepEqual(seen, [headers, headers]), PATIENT);
   });
 
   it('keep their first message id through any number of replays', async () => {

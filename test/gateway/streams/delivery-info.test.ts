@@ -17,6 +17,12 @@ it('delivery numbers are parsed from every reply subject format of the server', 
   }
 });
 
+it('the time of a message is rounded as in the library, because both give a message its id', () => {
+  const infoOf = deliveryInfoReader('ORDERS', 'protogate');
+  for (let nanos = 1797521605537999000n; nanos < 1797521605538001000n; nanos += 7n)
+    assert.equal(infoOf({ reply: `$JS.ACK.ORDERS.protogate.1.2.3.${nanos}.0` } as unknown as JsMsg).timestampNanos, Number(nanos));
+});
+
 it('reply subjects of other formats are parsed by the library, and a truncated subject is parsed up to its end', () => {
   const infoOf = deliveryInfoReader('ORDERS', 'protogate');
   const info = { deliveryCount: 1, streamSequence: 2, deliverySequence: 3 };

@@ -45,10 +45,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     await eventually(() => assert.equal(clusters.calls.length, 3), PATIENT);
     const sequence = await rig.publish('a', 'two');
     await handled(rig);
-    assert.deepEqual(
-      clusters.calls.map(({ id }) => id),
-      ['order-1', 'order-1', 'order-1', `ORDERS:${sequence}`],
-    );
+    assert.match(clusters.calls.map(({ id }) => id).join(), new RegExp(`^order-1,order-1,order-1,ORDERS:${sequence}:\\d{13}$`));
     assert.ok(sequence > named);
   });
 
@@ -492,6 +489,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     // Both messages have the sequence 1.
     await rig.publish('a', 'of the new stream');
     await eventually(() => assert.deepEqual(clusters.textsOf('a'), ['of the old stream', 'of the new stream']), PATIENT);
+    assert.notEqual(clusters.calls[0]!.id, clusters.calls[1]!.id);
     answer();
     await handled(rig);
   });

@@ -105,7 +105,8 @@ describe('a gateway with a stream and its dead letters', () => {
     await client.jetstream().publish('moods.anna', 'no JSON');
     await eventually(async () => (await letters()).length === 2, PATIENT);
     const [unread, tried] = (await letters()).sort((a, b) => a.code.localeCompare(b.code)) as [DeadLetterSummary, DeadLetterSummary];
-    assert.deepEqual([unread.code, unread.attempts, unread.subject, unread.id], ['BAD_REQUEST', 1, 'moods.anna', 'MOODS:2']);
+    assert.deepEqual([unread.code, unread.attempts, unread.subject], ['BAD_REQUEST', 1, 'moods.anna']);
+    assert.equal(unread.id, `MOODS:2:${Date.parse(unread.streamTime)}`);
     assert.deepEqual([tried.code, tried.attempts, tried.subject, tried.id], ['TIMEOUT', 2, 'moods.roger', 'mood-1']);
     const shown = JSON.parse((await dlq(['show', 'MOODS_DLQ', String(tried.sequence), '--json'])).stdout) as DeadLetter;
     assert.deepEqual([shown.stream, shown.streamSequence, shown.headers['X-Tenant']], ['MOODS', 1, ['north']]);
@@ -127,11 +128,12 @@ describe('a gateway with a stream and its dead letters', () => {
   });
 
   it('stores a replayed message again if it fails, and replays or purges all messages with --all', async () => {
+    const [{ id }] = (await letters()) as [DeadLetterSummary];
     assert.equal((await dlq(['replay', 'MOODS_DLQ', '--all'])).stdout, 'replayed 1\n');
     const [again] = (await eventually(async () => ((await letters()).length === 1 ? await letters() : false), PATIENT)) as [
       DeadLetterSummary,
     ];
-    assert.deepEqual([again.code, again.id], ['BAD_REQUEST', 'MOODS:2']);
+    assert.deepEqual([again.code, again.id], ['BAD_REQUEST', id]);
     assert.equal((await dlq(['purge', 'MOODS_DLQ', '--all'])).stdout, 'purged 1\n');
     assert.deepEqual(await letters(), []);
   });

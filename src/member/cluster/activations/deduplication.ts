@@ -3,6 +3,7 @@ import { excerpt } from '../../../common/excerpt.ts';
 import { limited } from '../../../common/limited.ts';
 import { type Clock, type Context, type PID, Restarting, Stopping, type Timer } from '../../actor/index.ts';
 import { isProven, isSameCaller } from '../../remote/unproven-sender.ts';
+import { attemptIdOf } from '../calls/call-id.ts';
 import type { ClusterKind, VirtualActor } from './kind.ts';
 
 /** Maximum number of requests in one of the two sets. With more requests, they are remembered for a shorter time. */
@@ -10,18 +11,15 @@ const MAX_REMEMBERED = 10_000;
 /** Maximum memory for the requests of all actors of a kind. Further requests are handled but not remembered. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
-/** Returns the id of the member at an address, or undefined if there is none. */
-type MemberIdAt = (address: string) => string | undefined;
-
 /** Returns the kind with actors that drop duplicate requests, if it has a `deduplicationWindowMs`. */
-export function deduplicating(kind: ClusterKind, memberIdAt: MemberIdAt): ClusterKind {
+export function deduplicating(kind: ClusterKind, isMember: (address: string) => boolean): ClusterKind {
   const { deduplicationWindowMs: windowMs, passivatesInWindow = false } = kind;
   if (windowMs === undefined) return kind;
   const shared: Shared = {
     kind: JSON.stringify(kind.names),
     windowMs,
     passivatesInWindow,
-    memberIdAt,
+    isMember,
     budget: new ByteBudget(MAX_BYTES),
   };
   return { ...kind, create: (init) => new DeduplicatingActor(kind.create(init), shared) };
@@ -32,7 +30,7 @@ interface Shared {
   readonly kind: string;
   readonly windowMs: number;
   readonly passivatesInWindow: boolean;
-  readonly memberIdAt: MemberIdAt;
+  readonly isMember: (address: string) => boolean;
   readonly budget: ByteBudget;
 }
 
@@ -80,9 +78,10 @@ class DeduplicatingActor implements VirtualActor {
     const { message, sender, self, system } = ctx;
     if (message instanceof Stopping || message instanceof Restarting) this.#forgetAll();
     const envelope = ctx.messageOrEnvelope as object;
-    // Requests from Go have no request id. Each one has a new sender id, even if it is repeated, so duplicates cannot be recognized.
-    if (sender !== undefined && sender.requestId !== 0 && !this.#accepted.has(envelope)) {
-      if (!this.#isNew(sender, ctx)) {
+    // Not the id of the call: an attempt with another sender waits for a reply of its own. Go has no request ids, and a new sender each time.
+    const key = sender?.requestId ? attemptIdOf(ctx, sender) : undefined;
+    if (sender !== undefined && key !== undefined && !this.#accepted.has(envelope)) {
+      if (!this.#isNew(key, sender, ctx)) {
         const { requestId } = sender;
         limited(system.logger, 'duplicate request', this.#shared.kind)?.info(
           { pid: excerpt(`${self}`), sender: excerpt(`${sender}`), requestId },
@@ -95,18 +94,15 @@ class DeduplicatingActor implements VirtualActor {
     return this.#actor.receive(ctx);
   }
 
-  #isNew(sender: PID, { self, system }: Context): boolean {
-    const { budget, kind, memberIdAt } = this.#shared;
+  #isNew(key: string, sender: PID, { self, system }: Context): boolean {
+    const { budget, kind, isMember } = this.#shared;
     const { clock, logger } = system;
-    // The key contains the member id, because a new process at the same address starts its request ids again.
-    const memberId = memberIdAt(sender.address);
-    const key = `${memberId ?? sender.address}/${sender.id}/${sender.requestId}`;
     const earlier = this.#recent.senders.get(key) ?? this.#older.senders.get(key);
     // Any client can send a request in the name of a member before the member does.
     if (earlier !== undefined && (isProven(earlier) || isSameCaller(earlier, sender))) return false;
     if (this.#recent.senders.size >= MAX_REMEMBERED) this.#endWindow(clock);
     const bytes = heldBytes(key);
-    if (!budget.reserveFor(memberId !== undefined && isProven(sender), bytes)) {
+    if (!budget.reserveFor(isMember(sender.address) && isProven(sender), bytes)) {
       limited(logger, 'deduplication full', kind)?.warn(
         { pid: excerpt(`${self}`), sender: excerpt(`${sender}`) },
         'duplicate requests may be handled twice, because too many requests arrive: reduce deduplicationWindowMs',

@@ -10,15 +10,15 @@ export interface HostedKindsOptions {
   readonly kinds: readonly ClusterKind[];
   /** See `PubSub`. Undefined if the dialect has no topics. */
   readonly pubSub: { readonly topics: ClusterKind; subscribing(kind: ClusterKind): ClusterKind } | undefined;
-  readonly memberIdAt: (address: string) => string | undefined;
+  readonly isMember: (address: string) => boolean;
 }
 
 /**
  * The kinds that a member hosts, by the name that it advertises. One of them is for topics.
  * @throws CONFIG_INVALID if two kinds have the same name
  */
-export function hostedKinds({ cluster, dialect, kinds, pubSub, memberIdAt }: HostedKindsOptions): ReadonlyMap<string, ClusterKind> {
-  const hosted = kinds.map((kind) => deduplicating(kind, memberIdAt));
+export function hostedKinds({ cluster, dialect, kinds, pubSub, isMember }: HostedKindsOptions): ReadonlyMap<string, ClusterKind> {
+  const hosted = kinds.map((kind) => deduplicating(kind, isMember));
   const byName = new Map<string, ClusterKind>();
   for (const kind of pubSub === undefined ? hosted : [...hosted.map((each) => pubSub.subscribing(each)), pubSub.topics]) {
     const name = kindName(kind, dialect.name);

@@ -1,7 +1,10 @@
-import type { Headers, PID } from '../../actor/index.ts';
+import type { ActorSystem, Headers, PID } from '../../actor/index.ts';
+import { processName } from '../../remote/request-origins.ts';
 
-/** The header that names a call which is sent again, or which a proxy passes on. */
+/** The header that names a call which is sent again, or which a proxy passes on. See `withCallId`. */
 export const CALL_HEADER = 'protogate-call';
+/** The header with the stream of a message. `Nats-Msg-Id` is unique only within one stream. */
+export const STREAM_HEADER = 'protogate-stream';
 
 /** What is the same in all attempts of a call, and differs from other calls. */
 export interface CallId {
@@ -10,12 +13,61 @@ export interface CallId {
   readonly source: 'key' | 'message' | 'sender';
 }
 
-/** Returns the id of a message that a virtual actor has received. Undefined if a repetition cannot be recognized. */
-export function callIdOf(_cluster: unknown, headers: Headers | undefined, sender: PID | undefined): CallId | undefined {
-  const key = headers?.['Idempotency-Key'];
+/** The cluster, or the context of an actor. */
+interface CallReceiver {
+  readonly system: ActorSystem;
+}
+
+/**
+ * Returns the id of a message that a virtual actor has received (cluster.md §5.7). Undefined if a repetition cannot be recognized. Empty headers
+ * count as missing.
+ */
+export function callIdOf(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): CallId | undefined {
+  const key = headerIn(headers, 'Idempotency-Key');
   if (key) return { text: key, source: 'key' };
-  const message = headers?.['Nats-Msg-Id'];
-  if (message) return { text: message, source: 'message' };
-  const text = headers?.[CALL_HEADER] ?? (sender?.requestId ? `${sender.address}/${sender.id}/${sender.requestId}` : undefined);
+  const message = headerIn(headers, 'Nats-Msg-Id');
+  // The name of a stream has no spaces.
+  if (message) return { text: `${headers?.[STREAM_HEADER] ?? ''} ${message}`, source: 'message' };
+  const text = namedIn(headers, sender) ?? (sender && attemptIdOf(cluster, sender));
   return text === undefined ? undefined : { text, source: 'sender' };
+}
+
+/** Returns the id that a proxy must pass on as `callId`. Undefined for the other ids, which are in headers that it passes on anyway. */
+export function callIdToPassOn(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): string | undefined {
+  const id = callIdOf(cluster, headers, sender);
+  return id?.source === 'sender' ? id.text : undefined;
+}
+
+/** Returns the id of the request that waits at `sender`. It never contains the id of a local sender, which is secret. */
+export function attemptIdOf({ system }: CallReceiver, { id, origin, requestId }: PID): string | undefined {
+  const from = id === system.registry.requests.id ? processName(system.address, system.id) : origin;
+  return from === undefined ? undefined : `${from}/${requestId}`;
+}
+
+/**
+ * Adds the id of a call to the headers of one attempt. The header is valid only together with this sender. So an actor that passes its headers on
+ * does not give the id to its own calls.
+ */
+export function withCallId(headers: Headers | undefined, id: string, sender: PID | undefined): Headers {
+  return { ...headers, [CALL_HEADER]: prefixFor(sender) + id };
+}
+
+function namedIn(headers: Headers | undefined, sender: PID | undefined): string | undefined {
+  const value = headers?.[CALL_HEADER];
+  if (value === undefined) return undefined;
+  const prefix = prefixFor(sender);
+  return value.startsWith(prefix) ? value.slice(prefix.length) : undefined;
+}
+
+function prefixFor(sender: PID | undefined): string {
+  return `${sender?.requestId ?? '-'} `;
+}
+
+/** Members write the names of headers in any case. */
+function headerIn(headers: Headers | undefined, name: string): string | undefined {
+  const value = headers?.[name];
+  if (value) return value;
+  for (const each in headers)
+    if (each.length === name.length && each.toLowerCase() === name.toLowerCase() && headers[each]) return headers[each];
+  return undefined;
 }

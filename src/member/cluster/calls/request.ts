@@ -7,6 +7,7 @@ import type { PendingReply } from '../../actor/future.ts';
 import type { PID } from '../../actor/pid.ts';
 import { type Activation, type ActivationFinder, type Dialect, type LookupResult, lookupError } from '../../dialects/index.ts';
 import type { MemberList } from '../members/member-list.ts';
+import { attemptIdOf, withCallId } from './call-id.ts';
 import { GrainCall } from './grain-message.ts';
 import { errorAfterLoss, isRefusalOf, RESEND_HEADER, RefusalReply, replyAfterLoss } from './outcome.ts';
 import type { PidCache } from './pid-cache.ts';
@@ -34,6 +35,16 @@ export interface ClusterRequestOptions {
    * @default no such header
    */
   readonly timeoutHeader?: string | undefined;
+  /**
+   * For proxies: the id of the call that this request continues (cluster.md §5.7). Applications use the header `Idempotency-Key` instead.
+   * @default the request is a call of its own
+   */
+  readonly callId?: string | undefined;
+}
+
+/** This member has ended while an actor may have had the call. Another member can send it again with this `callId`. */
+export class CallInterrupted extends ProtogateError {
+  callId: string | undefined;
 }
 
 const NO_OPTIONS: ClusterRequestOptions = {};
@@ -93,6 +104,8 @@ class ClusterRequest implements PendingReply {
   retries = 0;
   /** What happened to the first attempt that an actor may have handled. Undefined if all earlier attempts were refused. */
   loss: string | undefined = undefined;
+  /** Undefined while the id of the current attempt is the id of the call. So a first attempt needs no header. */
+  callId: string | undefined;
 
   // The current attempt. A request that waits for an activation or for its next attempt has none.
   target: PID | undefined = undefined;
@@ -121,6 +134,7 @@ class ClusterRequest implements PendingReply {
     this.call = call;
     this.options = options;
     this.headers = options.resend === false ? { ...options.headers, [RESEND_HEADER]: 'false' } : options.headers && { ...options.headers };
+    this.callId = options.callId;
     this.deadline = deadline;
     this.actorDeadline = actorDeadline;
     this.promise = new Promise(keepSettlers);
@@ -147,8 +161,17 @@ class ClusterRequest implements PendingReply {
     // The reason of the signal belongs to the program. It can be the error of another call.
     if (reason === this.options.signal?.reason || !(reason instanceof ProtogateError))
       this.#reject(isNotApplied(reason) ? (reason as ProtogateError).withOutcome('unknown') : reason);
-    else if (this.loss !== undefined) this.#resolve(rejectWithCallers(errorAfterLoss(this.loss, reason)));
-    else this.#resolve(rejectWithCallers(this.sender === undefined ? notApplied(reason) : reason));
+    else if (this.loss === undefined && this.sender === undefined) this.#resolve(rejectWithCallers(notApplied(reason)));
+    else {
+      const error = reason.code === 'STOPPED' ? this.#interrupted(reason) : reason;
+      this.#resolve(rejectWithCallers(this.loss === undefined ? error : errorAfterLoss(this.loss, error)));
+    }
+  }
+
+  #interrupted({ message, cause }: ProtogateError): CallInterrupted {
+    const error = new CallInterrupted('STOPPED', message, { cause });
+    error.callId = this.#requests.idOf(this);
+    return error;
   }
 
   #settle(messageOrEnvelope: unknown): void {
@@ -303,7 +326,7 @@ export class ClusterRequests {
 
   #send(request: ClusterRequest, pid: PID, now: number): void {
     const { registry } = this.#deps.system;
-    const { headers, message, options } = request;
+    const { callId, headers, message, options } = request;
     const leftMs = this.#leftMs(request, now);
     request.target = pid;
     request.timeoutMs = leftMs;
@@ -313,8 +336,14 @@ export class ClusterRequests {
     request.sender = sender;
     if (request.recheckAt !== NEVER) this.#scheduleSweep();
     const { timeoutHeader } = options;
-    const sent = timeoutHeader === undefined ? headers && { ...headers } : withTimeLeft(headers, timeoutHeader, leftMs);
+    const copy = timeoutHeader === undefined ? headers && { ...headers } : withTimeLeft(headers, timeoutHeader, leftMs);
+    const sent = callId === undefined ? copy : withCallId(copy, callId, sender);
     registry.get(pid).sendUserMessage(pid, new MessageEnvelope(message, sender, sent));
+  }
+
+  /** The id of the call, as the first actor that may have handled it knows it. */
+  idOf({ callId, sender }: ClusterRequest): string | undefined {
+    return callId ?? (sender && attemptIdOf(this.#deps, sender));
   }
 
   /** Ends the current attempt. Returns false if it has ended already. */
@@ -334,7 +363,10 @@ export class ClusterRequests {
       request.fail(new ProtogateError('UNREACHABLE', `${kind}/${identity}: ${why}; it may have been handled`));
       return;
     }
-    if (!isUnhandled) request.loss ??= why;
+    if (!isUnhandled) {
+      request.loss ??= why;
+      request.callId = this.idOf(request);
+    }
     request.sender = undefined;
     void this.#findAndSend(request, pid);
   }

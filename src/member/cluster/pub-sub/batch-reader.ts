@@ -3,6 +3,7 @@ import type { Logger } from '../../../common/logger.ts';
 import { MessageEnvelope } from '../../actor/index.ts';
 import type { PubSubBatch } from '../../dialects/index.ts';
 import { isFrameworkType, type RemoteStats, type Serialization } from '../../remote/index.ts';
+import { withCallId } from '../calls/call-id.ts';
 
 /** Decodes the messages of a batch for actors in this process. */
 export class BatchReader {
@@ -16,8 +17,11 @@ export class BatchReader {
     this.#logger = logger;
   }
 
-  /** Returns the messages as mailboxes take them. Skips those that cannot be decoded and those of framework types. */
-  read(batch: PubSubBatch, topic: string): unknown[] {
+  /**
+   * Returns the messages as mailboxes take them. Skips those that cannot be decoded and those of framework types.
+   * @param batchId the id of the request with the batch. If the batch is sent again, each of its messages then has the same id as before
+   */
+  read(batch: PubSubBatch, topic: string, batchId?: string): unknown[] {
     const messages: unknown[] = [];
     for (const { typeName, data, serializerId, memory } of batch.messages) {
       if (isFrameworkType(typeName)) {
@@ -26,7 +30,8 @@ export class BatchReader {
       }
       try {
         const message = this.#serialization.deserialize(typeName, data, serializerId);
-        messages.push(new MessageEnvelope(message, undefined, undefined, memory));
+        const headers = batchId === undefined ? undefined : withCallId(undefined, `${batchId}#${messages.length}`, undefined);
+        messages.push(new MessageEnvelope(message, undefined, headers, memory));
       } catch (err) {
         this.refuse(topic, { err }, 'skipped a published message that cannot be decoded');
       }

@@ -1,6 +1,7 @@
 import { type Context, MessageEnvelope } from '../../actor/index.ts';
 import { PublishResponse, PubSubAutoRespondBatch } from '../../dialects/index.ts';
 import type { VirtualActor } from '../activations/kind.ts';
+import { callIdOf } from '../calls/call-id.ts';
 import type { BatchReader } from './batch-reader.ts';
 
 /** Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. */
@@ -34,7 +35,8 @@ export class SubscribingActor implements VirtualActor {
     const { message } = ctx;
     if (message instanceof PubSubAutoRespondBatch) {
       // The messages go through the mailbox. If one of them restarts the actor, the others are not lost.
-      for (const published of this.#reader.read(message.batch, ctx.self.id)) ctx.send(ctx.self, published);
+      const batchId = callIdOf(ctx, ctx.headers, ctx.sender)?.text;
+      for (const published of this.#reader.read(message.batch, ctx.self.id, batchId)) ctx.send(ctx.self, published);
       ctx.send(ctx.self, new MessageEnvelope(END_OF_BATCH, ctx.sender));
       return;
     }

@@ -22,6 +22,8 @@ export const envelope: PeerTraits = {
   isSystemId,
   eventStream: names.eventStream,
   touchable: names.pubSubDelivery,
+  // The default of `SharedFutureSize` (cluster.md §5.7).
+  requestSlots: 5000,
   memberTypes: new Set([
     'cluster.gossip.GossipRequest',
     'cluster.ActivationTerminated',

@@ -4,9 +4,15 @@ import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { ActorSystem, type Context, MessageEnvelope, PID, Props, Started } from '../../../../src/member/actor/index.ts';
 import { deduplicating } from '../../../../src/member/cluster/activations/deduplication.ts';
 import type { Cluster, ClusterInit } from '../../../../src/member/cluster/index.ts';
+import { RequestOrigins } from '../../../../src/member/remote/request-origins.ts';
 import { heapBytes } from '../../../heap-bytes.ts';
 import { ManualClock, MemoryLogger, quiet } from '../../actor/support.ts';
 import { TestCluster } from '../test-cluster.ts';
+
+/** The sender of a request, as a stream delivers it. */
+function senderOf({ address, id }: PID, requestId: number, systemId = 'bob'): PID {
+  return new PID(address, id, requestId, new RequestOrigins(systemId, address).of(address, id, requestId, undefined));
+}
 
 /** Starts an actor that records its messages. Duplicates must not reach it. */
 function startActor(
@@ -21,10 +27,10 @@ function startActor(
   const seen: unknown[] = [];
   const members = new Map([['10.0.0.1:1', 'bob']]);
   const create = () => ({ receive: (ctx: Context) => void (ctx.message instanceof Started || receive(ctx, seen)) });
-  const kind = deduplicating({ names: 'Once', create, deduplicationWindowMs: windowMs }, (address) => members.get(address));
+  const kind = deduplicating({ names: 'Once', create, deduplicationWindowMs: windowMs }, (address) => members.has(address));
   const pid = system.root.spawn(Props.fromProducer(() => kind.create({} as ClusterInit)));
   const ask = async (message: string, requestId: number, from = new PID('10.0.0.1:1', '$17')) => {
-    system.root.send(pid, new MessageEnvelope(message, from.withRequestId(requestId)));
+    system.root.send(pid, new MessageEnvelope(message, senderOf(from, requestId, members.get(from.address))));
     await quiet();
   };
   return { ask, seen, clock, logger, members, system, pid };
@@ -75,7 +81,7 @@ describe('a kind with deduplication', () => {
     const { ask, seen, system, pid } = startActor(t, 60_000);
     const one = new PID('10.0.0.1:1', '$17');
     await ask('a', 1);
-    for (let i = 2; i <= 20_001; i++) system.root.send(pid, new MessageEnvelope('b', one.withRequestId(i)));
+    for (let i = 2; i <= 20_001; i++) system.root.send(pid, new MessageEnvelope('b', senderOf(one, i)));
     await eventually(() => seen.length === 20_001);
     await ask('a again', 1);
     await ask('last again', 20_001);
@@ -86,7 +92,7 @@ describe('a kind with deduplication', () => {
     const { seen, clock, logger, system, pid } = startActor(t, 60_000);
     const before = heapBytes();
     for (let i = 1; i <= 20_000; i++) {
-      const stranger = new PID('10.0.0.9:1', Buffer.alloc(4000, 'n').toString(), i);
+      const stranger = senderOf(new PID('10.0.0.9:1', Buffer.alloc(4000, 'n').toString()), i);
       system.root.send(pid, new MessageEnvelope('a', stranger));
       if (i % 1000 === 0) await eventually(() => seen.length === i);
     }
