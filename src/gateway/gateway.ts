@@ -183,7 +183,7 @@ class Gateway implements RunningGateway {
     this.#streams = ingestions.map(({ config, ingestion }) => new StreamProgress(config, ingestion, this.#config.limits, this.#logger));
     for (const stream of this.#streams) void stream.watch(this.#closed.signal);
     const nats = this.#nats?.connection;
-    if (nats !== undefined) for (const source of this.#sources.all) source.connect?.(nats);
+    if (nats !== undefined) this.#sources.connect(nats);
     // From here on, each part starts, fails and recovers on its own.
     const updateKinds = () => {
       for (const membership of this.#memberships) membership.updateKinds();

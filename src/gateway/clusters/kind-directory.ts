@@ -20,8 +20,12 @@ export class KindDirectory {
   /** Short name → full names. */
   readonly #fullNames = new Map<string, string[]>();
 
-  /** @param hidden kinds that NATS and HTTP clients cannot call */
-  constructor(topology: ClusterTopology, hidden: readonly string[] = []) {
+  /**
+   * @param hidden kinds that NATS and HTTP clients cannot call
+   * @param handedOver see `Handover`. They count as hosted, because this gateway takes them back if they have no other host
+   */
+  constructor(topology: ClusterTopology, hidden: readonly string[] = [], handedOver: readonly string[] = []) {
+    for (const kind of handedOver) if (!isSystemKind(kind) && !hidden.includes(kind)) this.#members.set(kind, []);
     for (const member of topology.members) {
       for (const kind of member.kinds) {
         const program = markedProgram(kind);

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RECOVERY_MS } from '../api/readiness.ts';
 import { ConfigError } from '../config/index.ts';
+import type { NatsConnection } from '../nats/index.ts';
+import type { Dependency } from './handover.ts';
 import type { KindSource, Need } from './kind-source.ts';
 
 /** Something that becomes available in the background. */
@@ -15,6 +17,7 @@ export class KindSources {
   readonly all: readonly KindSource[];
   /** Empty until `prepare`. So the first cluster object has all kinds, and is used if nothing fails. */
   readonly #missing = new Set<Need>();
+  #nats: Dependency | undefined;
 
   constructor(all: readonly KindSource[]) {
     this.all = all;
@@ -23,6 +26,22 @@ export class KindSources {
   /** Whether the needs of a source are met. */
   hasNeeds({ needs = [] }: KindSource): boolean {
     return !needs.some((need) => this.#missing.has(need));
+  }
+
+  /** The connection to NATS, if the actors of a source need it. */
+  natsOf({ needs = [] }: KindSource): Dependency | undefined {
+    return needs.includes('nats') ? this.#nats : undefined;
+  }
+
+  /** See `KindSource.connect`. */
+  connect(nats: NatsConnection): void {
+    for (const source of this.all) source.connect?.(nats);
+    this.#nats = {
+      get problem() {
+        return nats.isAlive ? undefined : `NATS: ${nats.status().detail}`;
+      },
+      works: async () => nats.isAlive && (await nats.client?.flush().catch(() => false)) !== false,
+    };
   }
 
   /**

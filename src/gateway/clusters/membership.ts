@@ -6,7 +6,6 @@ import { deferred, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import {
   CallInterrupted,
-  ClientChanged,
   ClientsOnly,
   Cluster,
   type ClusterKind,
@@ -16,6 +15,7 @@ import {
   kindName,
   type Member,
   type Persistence,
+  ReadinessChanged,
   replyAfterLoss,
 } from '../../member/cluster/index.ts';
 import {
@@ -35,6 +35,7 @@ import { clusterOptions, providerOf } from '../config/membership-options.ts';
 import { Nats } from '../gen/nats_pb.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
+import { type Dependency, Handover } from './handover.ts';
 import { KindDirectory } from './kind-directory.ts';
 import type { KindSource } from './kind-source.ts';
 import { KindSources } from './kind-sources.ts';
@@ -73,6 +74,7 @@ export class Membership {
   readonly name: string;
   readonly config: MembershipConfig;
   readonly dialect: Dialect;
+  readonly handover: Handover;
   readonly #deps: MembershipDeps;
   readonly #logger: Logger;
   readonly #watchers = new Listeners();
@@ -84,8 +86,10 @@ export class Membership {
   #rejoin!: Rejoin;
   #unwatchSchemas = (): void => {};
   #directory = KindDirectory.unknown;
-  /** Names of the kinds that `cluster` hosts, without those of fixed sources. */
+  /** Names of the kinds that `cluster` hosts, without those of fixed sources, and the names of those that it has handed over. */
   #hostedNames = '';
+  /** The source of each kind that `cluster` hosts or has handed over, by full name. */
+  #sourceOf = new Map<string, KindSource>();
   /** The last cluster object that got a member list which it can join. */
   #checked: Cluster | undefined;
   #port: number;
@@ -101,6 +105,13 @@ export class Membership {
     this.#deps = deps;
     this.#port = config.listen.port;
     this.#logger = deps.logger.child({ membership: config.name });
+    this.handover = new Handover({
+      logger: this.#logger,
+      cluster: () => (this.#rejoin.state === 'joined' ? this.cluster : undefined),
+      kinds: () => this.#sourceOf.keys(),
+      dependenciesOf: (kind) => this.#dependenciesOf(kind),
+      onChange: () => this.updateKinds(),
+    });
     const replyTypes = () => this.#sources.all.flatMap((source) => [...(source.replyTypesIn?.(this) ?? [])]);
     this.#types = new PeerTypes({
       dialect: this.dialect,
@@ -270,6 +281,8 @@ export class Membership {
   start(): Promise<void> {
     // A need of a source may have been found missing since `open`.
     if (this.#hasOtherKinds) this.#rejoin.restart(OTHER_KINDS);
+    // A static list tells the members which kinds this gateway hosts, whatever it does.
+    if (isClusterDialect(this.dialect) && !('static' in this.config.provider)) this.handover.start();
     return this.#rejoin.start();
   }
 
@@ -293,6 +306,7 @@ export class Membership {
 
   #close(): Promise<void> {
     this.#unwatchSchemas();
+    this.handover.close();
     return this.#rejoin.close();
   }
 
@@ -310,21 +324,33 @@ export class Membership {
   }
 
   /** @param isFixed selects the sources */
-  #kindsOfSources(isFixed: boolean): readonly ClusterKind[] {
+  #kindsOfSources(isFixed: boolean): readonly SourceKind[] {
     const isWanted = (source: KindSource) => (source.isFixed ?? false) === isFixed && this.#sources.hasNeeds(source);
-    const kinds = this.#sources.all.filter(isWanted).flatMap((source) => source.kindsIn(this));
+    const kinds = this.#sources.all.filter(isWanted).flatMap((source) => source.kindsIn(this).map((kind) => ({ source, kind })));
     return this.isOnlyClient ? [] : kinds;
   }
 
+  #dependenciesOf(kind: string): readonly Dependency[] {
+    const source = this.#sourceOf.get(kind);
+    return [source && this.#sources.natsOf(source), this.#deps.stores?.of(this.name, kind)].filter((each) => each !== undefined);
+  }
+
+  #namesOf(changing: readonly SourceKind[]): string {
+    return JSON.stringify([changing.map(({ kind }) => kind.names), this.handover.kinds]);
+  }
+
   get #hasOtherKinds(): boolean {
-    return namesOf(this.#kindsOfSources(false)) !== this.#hostedNames;
+    return this.#namesOf(this.#kindsOfSources(false)) !== this.#hostedNames;
   }
 
   #newCluster(): Cluster {
     const { limits, certificates, store, metrics, telemetry, transcoder } = this.#deps;
     const changing = this.#kindsOfSources(false);
-    const kinds = [...this.#kindsOfSources(true), ...changing];
-    this.#hostedNames = namesOf(changing);
+    const all = [...this.#kindsOfSources(true), ...changing];
+    const nameOf = (kind: ClusterKind) => kindName(kind, this.dialect.name);
+    const kinds = all.map(({ kind }) => kind).filter((kind) => !this.handover.has(nameOf(kind)));
+    this.#sourceOf = new Map(all.map(({ kind, source }) => [nameOf(kind), source]));
+    this.#hostedNames = this.#namesOf(changing);
     const options = clusterOptions(this.config, limits, certificates);
     const hostsTopics = this.config.hostTopics === true && !this.isOnlyClient;
     const cluster: Cluster = new Cluster({
@@ -332,7 +358,7 @@ export class Membership {
       ...{ dialect: this.dialect, logger: this.#logger, kinds, store, metrics, telemetry },
       remote: { ...options.remote, port: this.#port },
       provider: providerOf(this.config, certificates, () => this.#allowsOtherDialect()),
-      role: this.config.role ?? (kinds.length > 0 || hostsTopics ? 'member' : 'client'),
+      role: this.config.role ?? (all.length > 0 || hostsTopics ? 'member' : 'client'),
       hostTopics: hostsTopics || (this.config.hostTopics === undefined && !this.#hasSeenTopicHost ? undefined : false),
       checkMembers: (members) => this.#checkMembers(cluster, members),
       onDelayed: (reason) => this.#rejoin.report(reason),
@@ -342,11 +368,12 @@ export class Membership {
       },
     });
     if (!isClusterDialect(this.dialect)) cluster.remote.guard.checkBodies((message) => transcoder.check(message));
+    this.handover.replyIn(cluster);
     const { eventStream } = cluster.system;
     eventStream.subscribe(MultipleActivations, ({ kind }) => this.#countMultipleActivations(kind));
     eventStream.subscribe(SaveFailed, ({ kind, bytes }) => void this.#deps.stores?.of(this.name, kind)?.suspect(bytes));
     eventStream.subscribe(ClusterTopology, (topology) => this.#rejoin.uses(cluster) && this.#onTopology(topology));
-    eventStream.subscribe(ClientChanged, () => this.#watchers.emit());
+    eventStream.subscribe(ReadinessChanged, () => this.#watchers.emit());
     return cluster;
   }
 
@@ -385,7 +412,7 @@ export class Membership {
 
   #onTopology(topology: ClusterTopology): void {
     this.#hasSeenTopicHost ||= topology.members.some(({ kinds }) => kinds.includes(TOPIC_KIND));
-    this.#directory = new KindDirectory(topology, this.#hiddenKinds());
+    this.#directory = new KindDirectory(topology, this.#hiddenKinds(), this.handover.kinds);
     this.#types.declare(this.cluster, this.#directory);
     this.#watchers.emit();
   }
@@ -426,6 +453,7 @@ export class Membership {
 
 type RequestOptions = ClusterRequestOptions & { readonly timeoutMs: number };
 
-function namesOf(kinds: readonly ClusterKind[]): string {
-  return JSON.stringify(kinds.map(({ names }) => names));
+interface SourceKind {
+  readonly source: KindSource;
+  readonly kind: ClusterKind;
 }

@@ -42,12 +42,12 @@ export class Outages {
 
   /** Like `of`, for a kind that is in a member list. */
   ofHosted({ membership, kind }: HostedKind): string | undefined {
-    const { cluster, kinds, name } = membership;
+    const { cluster, kinds, name, handover } = membership;
     if (!cluster.joined) return whyNotJoined([membership]);
     const { silentMembers } = cluster;
     if (silentMembers.length > 0 && kinds.hostsOf(kind).every((address) => silentMembers.includes(address)))
       return `no member that hosts the kind ${kind} replies`;
-    return this.#stores.of(name, kind)?.problem;
+    return handover.has(kind) ? handover.outageOf(kind) : this.#stores.of(name, kind)?.problem;
   }
 
   /** Adds its outage to each kind. */
@@ -77,11 +77,14 @@ export class Outages {
     if (!(error instanceof ProtogateError) || name === undefined) return error;
     const code = error instanceof GrainError ? error.reason : error.code;
     if (error.code === 'NO_SUCH_KIND') {
-      const named = this.#catalog.missing(name, only);
-      return named === undefined ? error : inPlaceOf(error, new NoHost('UNREACHABLE', `${error.message} (${named.key})`, { cause: error }));
+      const isHandedOver = kind !== undefined && membership !== undefined && this.#catalog.membership(membership).handover.has(kind);
+      const note = isHandedOver ? 'this gateway takes it back' : this.#catalog.missing(name, only)?.key;
+      return note === undefined ? error : inPlaceOf(error, new NoHost('UNREACHABLE', `${error.message} (${note})`, { cause: error }));
     }
     if ((code !== 'UNREACHABLE' && code !== 'TIMEOUT') || kind === undefined || membership === undefined) return error;
-    const store = this.#stores.of(membership, kind);
+    const { handover } = this.#catalog.membership(membership);
+    // The store of this gateway does not explain an error of a kind that others serve.
+    const store = handover.has(kind) && handover.outageOf(kind) === undefined ? undefined : this.#stores.of(membership, kind);
     // The actor can run on another gateway, so this one has perhaps not seen the error of the store.
     if (store !== undefined && code === 'UNREACHABLE') await within(store.suspect(), PROBE_WAIT_MS);
     const problem = this.#catalog.configuredAs(kind, membership).length > 0 ? this.of({ kind, membership }) : store?.problem;

@@ -24,7 +24,7 @@ export function statusOf(membership: Membership, notes: () => readonly string[])
     return { ready: false, detail: `can call ${clusterName}, but hosts no actors: ${obstacle}`, ...(waitsForPod && { waitsForPod }) };
   }
   const size = `${members.length} ${members.length === 1 ? 'member' : 'members'}`;
-  const details = [`${role} ${address} of ${clusterName}`, size, ...problems, ...notes()];
+  const details = [`${role} ${address} of ${clusterName}`, size, ...problems, ...membership.handover.notes, ...notes()];
   if (silentMembers.length > 0) details.push(`no reply from ${canCall ? '' : 'any of them: '}${formatAddresses(silentMembers)}`);
   return { ready, detail: details.join(', ') };
 }

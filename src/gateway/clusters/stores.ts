@@ -108,6 +108,14 @@ export class StoreProbe {
     await (performance.now() < this.#nextWriteMs ? this.#running : this.run());
   }
 
+  /** Whether a probe succeeds that begins after this call, and writes. Never rejects. */
+  async works(): Promise<boolean> {
+    await this.#running;
+    this.#mustWrite = true;
+    await this.run();
+    return this.problem === undefined;
+  }
+
   /** Probes now, and then periodically. Never rejects. */
   run(): Promise<void> {
     clearTimeout(this.#timer);

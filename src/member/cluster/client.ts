@@ -11,7 +11,7 @@ import { addressOf, type Member } from './members/member.ts';
 import { pick } from './members/pick.ts';
 import type { ClusterTopology } from './members/topology.ts';
 import { factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
-import type { Role, RoleDeps } from './role.ts';
+import { ReadinessChanged, type Role, type RoleDeps } from './role.ts';
 
 /** Number of members that are asked at the same time. In most clusters, these are all. */
 const MAX_ASKED = 20;
@@ -25,9 +25,6 @@ const RETRY_MS = 1000;
 export interface ClientDeps extends RoleDeps {
   readonly dialect: ClusterDialect;
 }
-
-/** Published on the event stream when a client can call actors, or cannot call them yet. */
-export class ClientChanged {}
 
 /**
  * The parts of a client that replace gossip and placement. A client is not in the member list. So it owns no names, and the members never
@@ -167,6 +164,6 @@ export class Client implements Role {
       if (++this.#failures >= MIN_FAILURES)
         limited(this.#deps.logger, 'client lookup')?.warn({}, `cannot call actors yet: ${this.#problem}`);
     }
-    system.eventStream.publish(new ClientChanged());
+    system.eventStream.publish(new ReadinessChanged());
   }
 }

@@ -121,7 +121,11 @@ export class Cluster {
       cache: this.#cache,
       find: async (identity, kind, lost) => {
         await this.#suspension.over();
-        return this.#role.finder.find(identity, kind, lost);
+        const { fenced, finder } = this.#role;
+        // The member list is outdated, so it can name the wrong owner.
+        return fenced === undefined
+          ? finder.find(identity, kind, lost)
+          : { status: 'UNAVAILABLE', why: `this member is fenced: ${fenced}` };
       },
       findHere: (identity, kind) => this.#role.finder.findHere?.(identity, kind),
       grain: this.dialect.grain,
@@ -216,24 +220,31 @@ export class Cluster {
     return this.members[0];
   }
 
-  /** True while this process can call actors: it has a member list, and was not evicted. For a client, a member has replied too. */
+  /** True while this process can call actors: it has a member list, and is neither evicted nor fenced. For a client, a member has replied too. */
   get joined(): boolean {
     return this.#stage === 'joined' && this.#eviction === undefined && this.#role.isReady;
   }
 
   /**
-   * Whether this member was evicted. If this process was frozen, waits until the provider has checked the registration. Messages wait for
-   * this check automatically. Call this method before other work that only one activation may do. Never rejects.
+   * Whether this member was evicted, or is fenced because it may have been. If this process was frozen, waits until the provider has checked
+   * the registration. Messages wait for this check automatically. Call this method before other work that only one activation may do. Never
+   * rejects.
    */
   async isEvicted(): Promise<boolean> {
     await this.#suspension.over();
-    return this.#eviction !== undefined;
+    return this.#eviction !== undefined || this.#role.fenced !== undefined;
+  }
+
+  /** Whether the provider replies, and has had no recent problem. If not, a member that leaves perhaps cannot join again. Never rejects. */
+  isProviderReliable(): Promise<boolean> {
+    return this.#registration.isReliable();
   }
 
   /** Why this process cannot call actors yet. Undefined if nothing is wrong, or if it has joined. */
   get delay(): string | undefined {
     if (this.joined) return undefined;
-    return this.#registration.delay ?? (this.#isRegistering ? undefined : this.#role.problem);
+    const fenced = this.#stage === 'joined' ? this.#role.fenced : undefined;
+    return fenced ?? this.#registration.delay ?? (this.#isRegistering ? undefined : this.#role.problem);
   }
 
   /** Why this member is not listed and hosts no actors, and what to do. It can call actors. Undefined if nothing is wrong. */

@@ -9,6 +9,7 @@ import type { Cluster } from './cluster.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { Broadcast } from './gossip/broadcast.ts';
 import { Coordination } from './gossip/coordination.ts';
+import { Fence } from './liveness/fence.ts';
 import type { MemberConnections } from './liveness/member-connections.ts';
 import { untilQuiet } from './members/linger.ts';
 import type { Member } from './members/member.ts';
@@ -16,7 +17,7 @@ import type { Suspension } from './members/suspension.ts';
 import type { ClusterTopology } from './members/topology.ts';
 import { LookupChoice } from './placement/lookup-choice.ts';
 import type { PubSub } from './pub-sub/pub-sub.ts';
-import type { Role, RoleDeps } from './role.ts';
+import { ReadinessChanged, type Role, type RoleDeps } from './role.ts';
 
 export interface HostingDeps extends RoleDeps {
   /** For the activations. */
@@ -47,6 +48,7 @@ export class Hosting implements Role {
   readonly coordination: Coordination | undefined;
   readonly #deps: HostingDeps;
   readonly #lookup: LookupChoice;
+  readonly #fence: Fence | undefined;
   #endKeepActive = (): void => {};
   #stopping: Promise<void> | undefined;
   #isClosed = false;
@@ -68,6 +70,7 @@ export class Hosting implements Role {
       ...{ system, kinds, idleTimeoutMs, maxActivations },
       telemetry: options.telemetry,
       isMember: deps.suspension.isMember,
+      isFenced: () => this.fenced !== undefined,
       init: ({ identity, kind, self }) => ({ identity, kind, self, cluster, [PARTS]: undefined }),
       onStopped: (activation) => {
         cache.removePid(activation.pid);
@@ -85,6 +88,16 @@ export class Hosting implements Role {
         onUnreachable: (reason) => void this.#onUnreachable(reason),
       });
     const { coordination } = this;
+    if (isClusterDialect(dialect) && coordination !== undefined)
+      this.#fence = new Fence({
+        ...{ system, remote, dialect, members, logger, suspension: deps.suspension },
+        renewal: () => deps.registration.renewal,
+        isHeardOf: (memberId) => coordination.gossip.isHeardOf(memberId),
+        onChange: () => {
+          if (this.fenced !== undefined) this.activations.stopAll();
+          system.eventStream.publish(new ReadinessChanged());
+        },
+      });
     this.#lookup = new LookupChoice({
       ...{ dialect, remote, members },
       configured: options.lookup,
@@ -114,7 +127,11 @@ export class Hosting implements Role {
   }
 
   get isReady(): boolean {
-    return this.#deps.registration.isComplete;
+    return this.#deps.registration.isComplete && this.fenced === undefined;
+  }
+
+  get fenced(): string | undefined {
+    return this.#fence?.reason;
   }
 
   get silentMembers(): readonly string[] {
@@ -131,6 +148,7 @@ export class Hosting implements Role {
 
   joined(): void {
     const { cluster, logger, members, options, system } = this.#deps;
+    this.#fence?.start();
     this.#endKeepActive = keepActive(cluster, options.kinds ?? []);
     logger.info({ memberId: system.id, address: system.address, members: members.members.length }, 'joined the cluster');
   }
@@ -157,12 +175,14 @@ export class Hosting implements Role {
 
   /** Stops at once. Other members now activate the same identities, so pending messages must not be handled here too. */
   evicted(): void {
+    this.#fence?.close();
     this.finder.close();
     this.activations.stopAll();
   }
 
   async leave(): Promise<void> {
     const { dialect, registration, remote } = this.#deps;
+    this.#fence?.close();
     this.#endKeepActive();
     this.coordination?.consensus.close();
     // Stop the activations before the announcement, because after it other members activate the same identities.

@@ -7,6 +7,9 @@ import type { MemberList } from './members/member-list.ts';
 import type { Registration } from './members/registration.ts';
 import type { ClusterTopology } from './members/topology.ts';
 
+/** Published on the event stream when `Role.isReady` or `Role.problem` has changed without a change of the members. */
+export class ReadinessChanged {}
+
 /** The parts of a Cluster that both roles use. */
 export interface RoleDeps {
   readonly system: ActorSystem;
@@ -28,6 +31,8 @@ export interface Role {
   readonly finder: ActivationFinder & Pick<IdentityLookup, 'findHere'>;
   /** Whether this process knows enough about the members to call actors. */
   readonly isReady: boolean;
+  /** See `Fence.reason`. @default this process hosts no actors */
+  readonly fenced?: string | undefined;
   /** Why this process is not ready after `register`. @default the provider tells the reason */
   readonly problem?: string | undefined;
   /** See `Cluster.silentMembers`. */

@@ -109,6 +109,11 @@ export class NatsConnection {
     return this.#confirmed && this.#socket?.isClosed() === false;
   }
 
+  /** Whether the gateway is connected, and the server has replied lately. */
+  get isAlive(): boolean {
+    return this.connected && this.#liveness?.isAlive !== false;
+  }
+
   /** The current connection of the client library. Do not store it, because it changes with every reconnect. */
   get client(): NatsSocket | undefined {
     return this.#socket;

@@ -20,6 +20,8 @@ export interface ActivationsDeps {
   readonly telemetry?: Telemetry | undefined;
   /** See `Suspension`. */
   readonly isMember: () => boolean;
+  /** See `Fence`. @default never */
+  readonly isFenced?: () => boolean;
   readonly init: (activation: Omit<ClusterInit, 'cluster'>) => ClusterInit;
   /** Called when an activation has stopped, for any reason. */
   readonly onStopped: (activation: Activation) => void;
@@ -83,13 +85,14 @@ export class Activations implements HostedActivations {
 
   /**
    * Returns the activation of an identity, and creates it if necessary. It does not wait for the actor to start.
-   * @throws NO_SUCH_KIND; SHED (the maximum is reached, and no actor is idle)
+   * @throws NO_SUCH_KIND; SHED (the maximum is reached, and no actor is idle); UNREACHABLE (this member is fenced)
    */
   activate(identity: string, kind: string): PID {
     const activations = this.#byKind.get(kind);
     const props = this.#props.get(kind);
     if (activations === undefined || props === undefined)
       throw new ProtogateError('NO_SUCH_KIND', `this member does not host the kind ${kind}`);
+    if (this.#deps.isFenced?.()) throw new ProtogateError('UNREACHABLE', 'this member cannot renew its registration');
     const known = activations.get(identity);
     if (known !== undefined) return known;
     this.#makeRoom();
@@ -145,7 +148,7 @@ export class Activations implements HostedActivations {
 
   /** Stops all activations immediately. Their pending messages become dead letters, so the callers retry with other members. */
   stopAll(): void {
-    for (const { pid } of this.all()) this.#deps.system.root.stop(pid);
+    for (const { pid } of this.all()) this.#passivate(pid);
   }
 
   close(): void {

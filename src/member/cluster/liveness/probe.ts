@@ -1,3 +1,4 @@
+import { connect } from 'node:net';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { withTimeLimit } from '../../../common/waiting.ts';
 import { type ActorSystem, PID, Touch } from '../../actor/index.ts';
@@ -63,4 +64,18 @@ export function handshake(
   { signal, timeoutMs = HANDSHAKE_MS, member }: ProbeOptions & { readonly member?: Member },
 ): Promise<NodeIdentity | Error> {
   return withTimeLimit(timeoutMs, signal, (limited) => self.identify(address, limited, member)).catch(toError);
+}
+
+/** Opens a TCP connection and closes it. `refused`: the machine runs, but no process listens at the port. Never rejects. */
+export function tryPort({ host, port }: Pick<Member, 'host' | 'port'>, limitMs: number): Promise<'accepted' | 'refused' | 'failed'> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: limitMs });
+    const settle = (result: 'accepted' | 'refused' | 'failed') => {
+      socket.destroy();
+      resolve(result);
+    };
+    socket.once('connect', () => settle('accepted'));
+    socket.once('timeout', () => settle('failed'));
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => settle(code === 'ECONNREFUSED' ? 'refused' : 'failed'));
+  });
 }

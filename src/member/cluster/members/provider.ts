@@ -47,6 +47,18 @@ export interface ProviderStart extends ClientStart {
   examine?(others: readonly Member[], signal?: AbortSignal): Promise<void>;
 }
 
+/** What a provider knows about the registration of this member. */
+export interface Renewal {
+  /**
+   * - `confirmed`: the provider has just shown that it lists this member.
+   * - `unconfirmed`: the provider does not reply, but the registration can last.
+   * - `failed`: the registration is not renewed. It expires, unless the provider is down for all members.
+   */
+  readonly state: 'confirmed' | 'unconfirmed' | 'failed';
+  /** From when other members may take over the actors of this one, in ms of `performance.now`. */
+  readonly expiresAt: number;
+}
+
 /** Finds the other members and registers this one. All providers pass the tests in test/member/providers/compliance.ts. */
 export interface ClusterProvider {
   /**
@@ -65,6 +77,11 @@ export interface ClusterProvider {
    * @default true
    */
   readonly isReliable?: boolean;
+  /**
+   * Set from the time when `startMember` resolves. The member stops its actors before the registration expires (docs/membership.md#fencing).
+   * @default the actors run until `onSelfLost` is called
+   */
+  readonly renewal?: Renewal | undefined;
   /**
    * Reads the member list, and calls `onSelfLost` before it resolves if this member is no longer registered. Called after this process did not
    * run for a while, and before it leaves because it cannot reach a member. Never rejects.

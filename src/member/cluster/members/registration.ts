@@ -6,7 +6,7 @@ import type { Dialect } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { addressOf, hostAndPortOf, type Member } from './member.ts';
 import type { MemberList } from './member-list.ts';
-import type { ClientStart, ClusterProvider, ProviderFactory, ProviderStart, Standing } from './provider.ts';
+import type { ClientStart, ClusterProvider, ProviderFactory, ProviderStart, Renewal, Standing } from './provider.ts';
 import { ClusterTopology } from './topology.ts';
 
 export interface RegistrationDeps {
@@ -51,6 +51,11 @@ export class Registration {
   /** See `ClientStart.onMembers`. */
   get obstacle(): string | undefined {
     return this.#obstacle;
+  }
+
+  /** See `ClusterProvider.renewal`. */
+  get renewal(): Renewal | undefined {
+    return this.#provider?.renewal;
   }
 
   /** Whether this member can call others: it is listed, or there is an obstacle. */

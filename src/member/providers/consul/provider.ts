@@ -4,7 +4,7 @@ import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { onceAborted, orAborted, pause } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
-import type { ClientStart, ClusterProvider, ProviderStart } from '../../cluster/members/provider.ts';
+import type { ClientStart, ClusterProvider, ProviderStart, Renewal } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/dialect.ts';
 import { Outage } from '../outage.ts';
 import { reachable } from '../reachable.ts';
@@ -15,6 +15,7 @@ import { MemberView } from './member-view.ts';
 import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 import type { ConsulSettings } from './options.ts';
 import { checkIdOf, recordOf, type ServiceRecord } from './record.ts';
+import { Renewals } from './renewals.ts';
 
 /**
  * If an earlier registration of our address still passes its check after this time, in ms, the start fails. This time is longer than usual
@@ -65,6 +66,8 @@ export class ConsulProvider implements ClusterProvider {
   #registeredId: string | undefined;
   #refreshTimer: NodeJS.Timeout | undefined;
   #refresh: Promise<void> | undefined;
+  #renewals: Renewals | undefined;
+  #confirmation: Promise<void> | undefined;
   #watch: MemberWatch | undefined;
   #diagnosis: Promise<void> | undefined;
   #deregistration: Promise<void> | undefined;
@@ -148,6 +151,10 @@ export class ConsulProvider implements ClusterProvider {
     return this.#registration?.view.isReliable(performance.now()) === true;
   }
 
+  get renewal(): Renewal | undefined {
+    return this.#renewals?.current;
+  }
+
   /** Passes our check first, so that it cannot expire right after this method has resolved. */
   async checkRegistration(): Promise<void> {
     const registration = this.#registration;
@@ -155,7 +162,6 @@ export class ConsulProvider implements ClusterProvider {
       await this.#watch?.readNow().catch((error) => this.#logger.debug({ err: error }, 'cannot read the member list'));
       return;
     }
-    const { start, view } = registration;
     // This call may have started before the break.
     await this.#refresh;
     const deadline = performance.now() + CHECK_MS;
@@ -163,11 +169,7 @@ export class ConsulProvider implements ClusterProvider {
     for (let failures = 0; performance.now() < deadline && !this.#ended.signal.aborted; failures++) {
       await this.#refreshOnce(registration);
       try {
-        const { entries } = await this.#agent.health(start.cluster, { signal: this.#ended.signal });
-        const { members, statusIndex, failing } = this.#readEntries(registration, entries);
-        if (members.length > 0 && view.listed) view.checkSelf(members, statusIndex, failing);
-        if (view.lossReason !== undefined) this.#onLost(start, view.lossReason);
-        return;
+        return await this.#checkSelf(registration);
       } catch (error) {
         this.#logger.debug({ err: error }, 'cannot check our registration');
         await pause(backoffMs(failures, { random: this.#settings.random }), this.#ended.signal);
@@ -185,7 +187,7 @@ export class ConsulProvider implements ClusterProvider {
     this.#stopRegistering();
     this.#closed.abort();
     this.#agent.close();
-    await Promise.allSettled([this.#refresh, this.#watch?.ended, this.#diagnosis, this.#deregistration]);
+    await Promise.allSettled([this.#refresh, this.#confirmation, this.#watch?.ended, this.#diagnosis, this.#deregistration]);
   }
 
   #stopRegistering(): void {
@@ -306,7 +308,9 @@ export class ConsulProvider implements ClusterProvider {
   async #register(record: ServiceRecord): Promise<void> {
     this.#registeredId = record.id;
     await this.#agent.register(record);
+    const startedAt = performance.now();
     await this.#pass(record);
+    this.#renewals = new Renewals(this.#settings.ttlMs ?? this.#dialect.consul.ttlMs, this.#settings.refreshMs, startedAt);
   }
 
   #pass(record: ServiceRecord): Promise<void> {
@@ -340,9 +344,15 @@ export class ConsulProvider implements ClusterProvider {
   }
 
   async #refreshCheck(registration: Registration): Promise<void> {
+    const startedAt = performance.now();
     try {
       await this.#pass(registration.record);
+      this.#renewals?.passed(startedAt);
       this.#refreshingOutage.worked();
+      // The next pass does not wait for this, because the check must also pass while the servers elect a leader.
+      this.#confirmation ??= this.#confirm(registration, startedAt).finally(() => {
+        this.#confirmation = undefined;
+      });
     } catch (error) {
       if (this.#ended.signal.aborted) return;
       registration.view.markUnreliable();
@@ -354,6 +364,26 @@ export class ConsulProvider implements ClusterProvider {
         this.#logger.debug({ err: again }, 'cannot check our registration yet');
       }
     }
+  }
+
+  /** Asks the servers after a pass. Only after a gap it reads the list, which is large: the check may have failed in between. */
+  async #confirm(registration: Registration, startedAt: number): Promise<void> {
+    try {
+      if (this.renewal?.state !== 'confirmed') await this.#checkSelf(registration);
+      else if (!(await this.#agent.hasLeader(this.#ended.signal))) return;
+      this.#renewals?.confirmed(startedAt);
+    } catch (error) {
+      this.#logger.debug({ err: error }, 'cannot confirm our registration');
+    }
+  }
+
+  /** Reads the list, and reports if this member was missing. @throws the error of the query */
+  async #checkSelf(registration: Registration): Promise<void> {
+    const { start, view } = registration;
+    const { entries } = await this.#agent.health(start.cluster, { signal: this.#ended.signal });
+    const { members, statusIndex, failing } = this.#readEntries(registration, entries);
+    if (members.length > 0 && view.listed) view.checkSelf(members, statusIndex, failing);
+    if (view.lossReason !== undefined) this.#onLost(start, view.lossReason);
   }
 
   /**

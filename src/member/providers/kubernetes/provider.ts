@@ -3,7 +3,7 @@ import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { deferred, orAborted, pause, within, withTimeLimit } from '../../../common/waiting.ts';
 import { addressOf, type Member } from '../../cluster/members/member.ts';
-import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart } from '../../cluster/members/provider.ts';
+import type { ClientStart, ClusterProvider, ProviderContext, ProviderStart, Renewal } from '../../cluster/members/provider.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { Outage } from '../outage.ts';
 import { checkKinds, clusterNameProblem } from './labels.ts';
@@ -17,6 +17,8 @@ import { PodWatch } from './pod-watch.ts';
 
 /** Time limit of `checkRegistration`, in ms. It is short, because messages wait for it after this process was frozen. */
 const CHECK_MS = 2000;
+/** Kubernetes marks the pods of a silent node as not ready after 40 s (50 s since 1.32). A member stops its actors a little earlier. */
+const NODE_GRACE_MS = 38_000;
 
 /**
  * Announces one member with the labels of its pod, and watches the pods of the cluster (kubernetes.md §8). It needs no grace time, because
@@ -36,6 +38,8 @@ export class KubernetesProvider implements ClusterProvider {
   #watch: PodWatch | undefined;
   /** False until the watch has listed the pods. */
   #hasList = false;
+  /** When the last list arrived, in ms of `performance.now`. */
+  #listedAt = 0;
   /** The last arguments of `onMembers`, as JSON. */
   #published: string | undefined;
   readonly #firstPublished = deferred();
@@ -84,6 +88,14 @@ export class KubernetesProvider implements ClusterProvider {
 
   get isReliable(): boolean {
     return this.#watch?.isCurrent === true && !this.#others.hasStranded;
+  }
+
+  /** Never `failed`, because the kubelet keeps the pod ready, also if this process cannot reach the API server. */
+  get renewal(): Renewal {
+    const { watchMs, requestTimeoutMs } = this.#settings;
+    const isCurrent = this.#watch?.isCurrent === true && performance.now() - this.#listedAt < watchMs + CHECK_MS;
+    const expiresAt = this.#listedAt + Math.max(NODE_GRACE_MS, watchMs + requestTimeoutMs);
+    return { state: isCurrent ? 'confirmed' : 'unconfirmed', expiresAt };
   }
 
   async checkRegistration(): Promise<void> {
@@ -184,6 +196,7 @@ export class KubernetesProvider implements ClusterProvider {
     const loss = this.#ownPod?.observe(pods.get(this.#ownPod.name), isList);
     this.#others.update(this.#listingOf([...pods.values()]));
     this.#hasList = true;
+    if (isList) this.#listedAt = performance.now();
     if (loss !== undefined) this.#onLost(loss);
     this.#publish();
   }
