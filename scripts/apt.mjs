@@ -45,6 +45,8 @@ function prepareFolder(folder, suite) {
   const settings = {
     'Dir::State::lists': join(folder, 'lists'),
     'Dir::Cache': folder,
+    // Docker images turn this cache off. Each download would then read the lists again.
+    'Dir::Cache::pkgcache': join(folder, 'pkgcache.bin'),
     'Dir::Cache::archives': join(folder, 'archives'),
     'Dir::Etc::SourceList': join(folder, 'sources.list'),
     'Dir::Etc::SourceParts': join(folder, 'none'),
