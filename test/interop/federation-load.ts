@@ -6,6 +6,8 @@ import { type ClusterPair, inParallel, PATIENCE } from './hybrid-system.ts';
 
 /** The load uses new identities all the time, and each of them several times. */
 const CALLS_PER_IDENTITY = 10;
+/** Calls for each pair of clusters that `next` waits for. */
+const CALLS_PER_STEP = 35;
 const PAUSE_MS = process.env['SOAK_SECONDS'] === undefined ? 250 : 20;
 /** After this time without a reply, the libraries of the callers can send a call again. */
 const RESEND_MS = 5000;
@@ -32,10 +34,12 @@ export class Load {
   readonly #name = `load-${Load.#loads++}`;
   readonly #counters: Counter[] = [];
   readonly #workers: readonly Promise<void>[];
+  readonly #callsPerStep: number;
   #calls = 0;
   #running = true;
 
   constructor(pairs: readonly ClusterPair[]) {
+    this.#callsPerStep = CALLS_PER_STEP * pairs.length;
     this.#workers = pairs.flatMap((pair) => [0, 1].map((worker) => this.#work(pair, `${this.#name}-${pair.caller.name}-${worker}`)));
   }
 
@@ -49,9 +53,9 @@ export class Load {
     );
   }
 
-  /** Waits for this number of further calls. */
-  async next(calls: number): Promise<void> {
-    const end = this.#calls + calls;
+  /** Waits for some further calls. */
+  async next(): Promise<void> {
+    const end = this.#calls + this.#callsPerStep;
     await eventually(() => this.#calls >= end, PATIENCE);
   }
 

@@ -124,13 +124,13 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
 
   it('lose at most one call of Go when a gateway leaves and another one joins', async (t) => {
     const load = new Load(system.pairs);
-    await load.next(200);
+    await load.next();
     const leavingMs = performance.now();
     assert.equal((await gateways.shift()!.stop()).code, 0);
     const leftMs = performance.now();
-    await load.next(200);
+    await load.next();
     gateways.push(await system.startGateway());
-    await load.next(200);
+    await load.next();
     await load.stop();
     const lost = withoutLossOfGo(load.failures, ({ startedMs }) => startedMs >= leavingMs && startedMs < leftMs);
     assert.deepEqual(lost, []);
@@ -139,7 +139,7 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
 
   it('reach each other again when a killed gateway was removed', async (t) => {
     const load = new Load(system.pairs);
-    await load.next(200);
+    await load.next();
     const killed = gateways.shift()!;
     const killedMs = performance.now();
     await killed.process.kill();
@@ -151,7 +151,7 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
     const lastFailureMs = Math.max(killedMs, ...load.failures.map(({ startedMs }) => startedMs));
     await elapse(Math.max(0, killedMs + MAX_RECOVERY_MS - performance.now()), 'the promised time of the recovery');
     const later = new Load(system.pairs);
-    await later.next(200);
+    await later.next();
     await later.stop();
     assert.deepEqual(later.failures, []);
     t.diagnostic(`${load.calls} calls, ${load.failures.length} failed, the last one after ${secondsUntil(lastFailureMs)} s`);

@@ -21,8 +21,11 @@ export const PATIENCE = { timeoutMs: 60_000 };
 
 export const absentPeers = availablePeers(['csharp', 'go-s', 'go-p2']).filter(({ absent }) => absent !== undefined);
 
+const csharpLeftOut = chooseSome(1, ['csharp-activator', 'csharp-identity']);
+const goLeftOut = chooseSome(1, absentPeers.length === 0 ? ['go-s', 'go-p2'] : []);
+
 /** Tells why a cluster is left out. */
-export const leftOut = chooseSome(1, ['csharp-activator', 'csharp-identity']);
+export const leftOut = (name: string) => csharpLeftOut(name) || goLeftOut(name);
 
 const available = CLUSTERS.filter(({ name, kind }) => absentPeers.every((peer) => peer.kind !== kind) && !leftOut(name));
 

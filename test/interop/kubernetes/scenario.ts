@@ -14,6 +14,8 @@ const LOOKUPS = ['identity', 'activator'] as const;
 /** `go`, or the lookup of C#. */
 const leftOut = chooseSome(1, [...(skipWithoutMembers('go') ? [] : ['go']), ...(skipWithoutMembers('csharp') ? [] : LOOKUPS)]);
 const CALLS_PER_SECOND = process.env['SOAK_SECONDS'] === undefined ? 50 : 200;
+/** Longer than a watch (30 s) and its request timeout (5 s). */
+const FROZEN_SECONDS = process.env['SOAK_SECONDS'] === undefined ? 40 : 60;
 const LONG = { timeoutMs: 90_000 };
 
 /** Three real members, two gateways that host a kind, and one gateway that is a client. Each test continues with the pods of the one before. */
@@ -97,13 +99,13 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
         });
     });
 
-    it('a frozen API server evicts nobody for a minute, and calls continue', async (t) => {
+    it(`a frozen API server evicts nobody for ${FROZEN_SECONDS} s, and calls continue`, async (t) => {
       const ids = await listedIds(gateways[0]!);
       const logs = () => members.flatMap(({ process }) => process.log);
       const earlier = new Set(logs());
       const load = new Load(everyone(), 10);
       server.freeze();
-      await elapse(60_000, 'the API server is frozen');
+      await elapse(FROZEN_SECONDS * 1000, 'the API server is frozen');
       server.resume();
       await endLoad(load, t);
       for (const gateway of [...gateways, client]) assert.deepEqual(await listedIds(gateway), ids);
