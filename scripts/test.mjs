@@ -7,7 +7,7 @@ import { writeCodeCache } from './test/environment.mjs';
 import { runTestFile } from './test/file.mjs';
 import { isSlow, startsBrowser, startsPrograms } from './test/needs.mjs';
 import { Progress } from './test/progress.mjs';
-import { runsAlone, schedule } from './test/schedule.mjs';
+import { runsAlone, runsInBackground, schedule } from './test/schedule.mjs';
 import { withSecondAttempts } from './test/second-attempt.mjs';
 import { root } from './tools.mjs';
 
@@ -42,8 +42,14 @@ if (paths.length === 0) {
 const run = (file) => runTestFile(file, { compiled, flags, timeoutMs });
 const progress = new Progress(files.length);
 const oneAtATime = { minimum: 1, maximum: 1 };
-const shared = files.filter((file) => !runsAlone(file));
-let results = [...(await schedule(files.filter(runsAlone), run, progress, oneAtATime)), ...(await schedule(shared, run, progress))];
+// A file in the background may get no processor time until all others have ended.
+const runInBackground = (file) => runTestFile(file, { compiled, flags, timeoutMs: 3 * timeoutMs, isBackground: true });
+const background = paths.length === 0 && !quick ? files.filter(runsInBackground) : [];
+const shared = files.filter((file) => !runsAlone(file) && !background.includes(file));
+let results = [
+  await schedule(files.filter(runsAlone), run, progress, oneAtATime),
+  await Promise.all([schedule(shared, run, progress), schedule(background, runInBackground, progress, oneAtATime)]),
+].flat(2);
 if (paths.length === 0) {
   results = await withSecondAttempts(results, (failed) => {
     console.log(`\nrunning again, one at a time: ${failed.map((file) => relative(root, file)).join(', ')}`);

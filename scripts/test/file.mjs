@@ -16,10 +16,11 @@ const script = (name) => new URL(name, import.meta.url).href;
 /**
  * Runs one test file in a process of its own.
  * @param file path of the file
- * @param options `compiled`: folder of the compiled files; `flags` for Node.js; `timeoutMs`, after which the process is killed
+ * @param options `compiled`: folder of the compiled files; `flags` for Node.js; `timeoutMs`, after which the process is killed;
+ * `isBackground`: the process has the lowest priority
  * @returns `passed`, `failed`, `skipped` with reasons, `seconds`, `cpuSeconds`, and two texts for people: `report` and its `excerpt`
  */
-export async function runTestFile(file, { compiled, flags, timeoutMs }) {
+export async function runTestFile(file, { compiled, flags, timeoutMs, isBackground = false }) {
   const program = join(compiled, relative(root, file).replace(/ts$/, 'js'));
   const folder = `${program}.results`;
   mkdirSync(folder, { recursive: true });
@@ -30,7 +31,8 @@ export async function runTestFile(file, { compiled, flags, timeoutMs }) {
   ];
   const started = performance.now();
   const log = openSync(output, 'w');
-  const child = spawn(process.execPath, [...NODE_FLAGS, `--import=${script('setup.mjs')}`, ...reporters, ...flags, program], {
+  const [command, ...args] = [...(isBackground ? ['nice', '-n', '19'] : []), process.execPath, ...NODE_FLAGS];
+  const child = spawn(command, [...args, `--import=${script('setup.mjs')}`, ...reporters, ...flags, program], {
     cwd: root,
     stdio: ['ignore', log, log],
     env: environmentOf(compiled),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { availableParallelism, cpus } from 'node:os';
+import { availableParallelism, cpus, getPriority } from 'node:os';
 import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { root } from '../tools.mjs';
@@ -13,6 +13,9 @@ const LONG = [
   'test/project/package',
   'test/interop',
   'test/member',
+  'test/gateway/streams',
+  'test/gateway/schemas',
+  'test/gateway/nats',
   'test/kit',
   'test/project',
   'test/dashboard',
@@ -30,6 +33,11 @@ const BUSY = 0.6;
 /** Whether a test file contains `@alone`: it needs all processors, so no other file runs beside it. */
 export function runsAlone(file) {
   return readFileSync(file, 'utf8').includes('@alone');
+}
+
+/** Whether a test file contains `@background`: it only computes, and has no limit in real time. So it can wait for an idle processor. */
+export function runsInBackground(file) {
+  return readFileSync(file, 'utf8').includes('@background');
 }
 
 /**
@@ -76,5 +84,7 @@ function rankOf(file) {
 function processorTimes() {
   const times = cpus().map((cpu) => cpu.times);
   const sum = (values) => values.reduce((total, value) => total + value, 0);
-  return { idle: sum(times.map(({ idle }) => idle)), all: sum(times.flatMap((each) => Object.values(each))) };
+  // Work in the background uses only idle time. If the whole run has a low priority, its own time must not count as idle.
+  const idleOf = ({ idle, nice }) => (getPriority() > 0 ? idle : idle + nice);
+  return { idle: sum(times.map(idleOf)), all: sum(times.flatMap((each) => Object.values(each))) };
 }

@@ -1,4 +1,4 @@
-// @slow
+// @slow @background
 import { execFile } from 'node:child_process';
 import { it } from 'node:test';
 import { promisify } from 'node:util';

@@ -1,3 +1,4 @@
+// @background
 import assert from 'node:assert/strict';
 import { execPath } from 'node:process';
 import { it } from 'node:test';

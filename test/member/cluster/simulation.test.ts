@@ -1,3 +1,4 @@
+// @background
 import assert from 'node:assert/strict';
 import { env, execPath } from 'node:process';
 import { describe, it } from 'node:test';
