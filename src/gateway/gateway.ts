@@ -240,6 +240,7 @@ class Gateway implements RunningGateway {
       nats: this.#nats?.connection,
       logged: this.#problems.all,
       dependencies: this.#dependencies(),
+      stores: this.#stores.all.filter(({ problem }) => problem === undefined).map((probe) => probe.store()),
     };
     this.#examination ??= examine({ config: this.#config, ...parts, isRunning: true }).finally(() => {
       this.#examination = undefined;

@@ -1,4 +1,5 @@
 import type { RecentProblem } from '../../common/recent-problems.ts';
+import type { Persistence } from '../../member/state/index.ts';
 import type { DependencyStatus } from '../api/readiness.ts';
 import type { KindCatalog } from '../clusters/kind-catalog.ts';
 import type { Membership } from '../clusters/membership.ts';
@@ -54,6 +55,8 @@ export interface Subject {
   readonly logged?: readonly RecentProblem[];
   /** What the running gateway knows about them. */
   readonly dependencies?: readonly DependencyStatus[];
+  /** The stores of the kinds that the running gateway hosts. */
+  readonly stores?: readonly Persistence[];
   /** False for `protogate doctor -c FILE`, which runs before the gateway joins. */
   readonly isRunning: boolean;
   /** Connects to all members of all memberships. The checks of a run share the result. */

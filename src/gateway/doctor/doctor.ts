@@ -19,6 +19,7 @@ import { memberChecks } from './members.ts';
 import { natsChecks } from './nats.ts';
 import { newPodReader } from './pods.ts';
 import { programChecks } from './programs.ts';
+import { replicasCheck } from './replicas.ts';
 import { sharedWorkCheck } from './shared-work.ts';
 
 /** All checks, in the order of their codes. A check can only be the cause of problems that later ones find. */
@@ -35,6 +36,7 @@ export const CHECKS: readonly Check[] = [
   ...dependencyChecks,
   ...natsChecks,
   ...programChecks,
+  replicasCheck,
   ...httpChecks,
   // These problems are named only if no other check finds an error.
   ...logChecks,

@@ -16,6 +16,8 @@ import {
   type RequestRequest,
   type RequestResponseSchema,
 } from '../gen/nats_pb.ts';
+import { ID_IN_PROCESS, jetstreamErrorCode } from '../nats/client/errors.ts';
+import { isStored } from '../nats/client/jetstream.ts';
 import { checkSubject } from '../nats/client/outgoing-check.ts';
 import {
   createHeaders,
@@ -111,16 +113,12 @@ class NatsMethods implements GrainMethods<typeof Nats> {
         ...(stream !== '' && { expect: { streamName: stream } }),
       });
       void flushed();
-      // The reply can come from any subscriber instead of a stream, and the library accepts any JSON as an acknowledgement.
-      const {
-        stream: storedBy,
-        seq,
-        duplicate,
-      } = await stored.catch((error: unknown) => {
+      const ack = await stored.catch((error: unknown) => {
         throw natsErrorCode(error) === undefined && !(error instanceof ProtogateError) ? notFromStream(subject, error) : error;
       });
-      if (typeof storedBy !== 'string' || !Number.isSafeInteger(seq)) throw notFromStream(subject);
-      return { stream: storedBy, sequence: BigInt(seq), duplicate };
+      if (ack.duplicate && ack.seq === 0) throw idInProcess();
+      if (!isStored(ack) || (stream !== '' && ack.stream !== stream)) throw notFromStream(subject);
+      return { stream: ack.stream, sequence: BigInt(ack.seq), duplicate: ack.duplicate };
     });
   }
 
@@ -195,6 +193,11 @@ function listOf(headers: Headers | undefined): Pick<Header, 'name' | 'value'>[] 
   return [...(headers ?? [])].flatMap(([name, values]) => values.map((value) => ({ name, value })));
 }
 
+/** A replicated stream knows the id of a message before it has stored it, and still knows it after it has refused it (2.10 and 2.11). */
+function idInProcess(cause?: unknown): GrainError {
+  return failure('TIMEOUT', 'the stream knows the message id, but has not confirmed that the message is stored; retry later', cause);
+}
+
 function notFromStream(subject: string, cause?: unknown): GrainError {
   return failure('STREAM_REFUSED', `the reply from ${subject} is not from a stream`, cause);
 }
@@ -210,6 +213,7 @@ function failureOf(thrown: unknown, subject: string, socket: Socket | undefined)
     case undefined:
       return error;
     case 'JETSTREAM':
+      if (jetstreamErrorCode(error) === ID_IN_PROCESS) return idInProcess(error);
       return failure('STREAM_REFUSED', `the stream did not store the message: ${error.message}`, error);
     case 'NO_RESPONDERS':
       return failure('NO_RESPONDERS', `${subject} has no subscriber and no stream`, error);

@@ -1,6 +1,6 @@
 import { type Problem, withRemedy } from '../../common/problem.ts';
 import { formatDuration } from '../../common/units.ts';
-import { nanos, type StreamConfig } from './client/jetstream.ts';
+import { nanos, type StreamConfig, type StreamInfo } from './client/jetstream.ts';
 
 export interface BucketSettings {
   /** Name of the KV bucket: letters, digits, `-`, `_`. Created if missing. Clusters that share a server need different buckets. */
@@ -26,6 +26,11 @@ export function streamOfBucket(bucket: string): string {
   return `KV_${bucket}`;
 }
 
+/** The version of the leader of a stream: 0 before 2.11, 1 for 2.11, 2 for 2.12, and so on. */
+export function apiLevelOf({ metadata }: StreamConfig): number {
+  return Number(metadata?.['_nats.level'] ?? 0);
+}
+
 /** The stream of a new bucket. It keeps one revision of each key. */
 export function bucketConfig({
   bucket,
@@ -49,7 +54,7 @@ export function bucketConfig({
 }
 
 /** Why an existing bucket cannot keep state. Undefined if it can. The rules cover all settings of nats-server 2.15. */
-export function bucketProblem(config: StreamConfig, { bucket, storage = 'file', ttlMs = 0 }: BucketSettings): Problem | undefined {
+export function bucketProblem({ config, state }: StreamInfo, { bucket, storage = 'file', ttlMs = 0 }: BucketSettings): Problem | undefined {
   const actualTtlMs = Math.round(config.max_age / 1e6);
   if (actualTtlMs !== ttlMs) {
     const problem = actualTtlMs === 0 ? 'has no TTL' : `deletes state after ${formatDuration(actualTtlMs)}`;
@@ -57,6 +62,12 @@ export function bucketProblem(config: StreamConfig, { bucket, storage = 'file', 
       ttlMs === 0 ? 'create it without a TTL' : `change its TTL to ${formatDuration(ttlMs)} (nats kv edit), or use another bucket`;
     return withRemedy(`NATS bucket ${bucket} ${problem}`, remedy);
   }
+  // A full bucket of these servers accepts a slightly larger value for an existing key, and then deletes its oldest keys.
+  if (apiLevelOf(config) === 0 && config.discard === 'new' && config.max_bytes > 0 && state.bytes > 0.9 * config.max_bytes)
+    return withRemedy(
+      `NATS bucket ${bucket} is almost full, and servers before 2.11 can delete state then`,
+      `increase its maximum size (nats stream edit ${config.name} --max-bytes)`,
+    );
   const isLimited = config.max_msgs > 0 || config.max_bytes > 0;
   const rules: readonly (readonly [isBroken: unknown, problem: string])[] = [
     [config.retention !== 'limits', `deletes state that its consumers do not need (retention: ${config.retention})`],

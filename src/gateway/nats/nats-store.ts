@@ -1,6 +1,7 @@
 import { consoleLogger } from '../../common/console-logger.ts';
 import { ProtogateError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { Problem } from '../../common/problem.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { orAborted, within } from '../../common/waiting.ts';
 import {
@@ -18,6 +19,7 @@ import { NatsConnection } from './client/connection.ts';
 import type { NatsTarget } from './client/dial-options.ts';
 import { jetstreamErrorCode, MESSAGE_TOO_LARGE, natsErrorCode, STREAM_NOT_FOUND, toNatsError } from './client/errors.ts';
 import type { StreamInfo } from './client/jetstream.ts';
+import { replicasProblem } from './replicas.ts';
 import { BucketLost, type Entry, StateBucket } from './state-bucket.ts';
 
 /** The NATS servers, or a connection that others use too. The store does not close that one. */
@@ -120,6 +122,11 @@ export class NatsStore implements Persistence {
   async durability(signal?: AbortSignal): Promise<Durability> {
     const { config } = await this.#request('open', undefined, signal, (bucket) => bucket.open());
     return { storage: config.storage, replicas: config.num_replicas };
+  }
+
+  /** Describes a bucket in a cluster that has fewer than three replicas. Undefined otherwise. Rejects like `load`. */
+  async replicasProblem(signal?: AbortSignal): Promise<Problem | undefined> {
+    return replicasProblem(await this.#request('open', undefined, signal, (bucket) => bucket.open()));
   }
 
   async load(key: StateKey, signal?: AbortSignal): Promise<VersionedState | undefined> {

@@ -4,7 +4,7 @@ import type { Logger } from '../../common/logger.ts';
 import { oncePerTurn } from '../../common/once-per-turn.ts';
 import { errorFor } from '../../common/problem.ts';
 import { pause } from '../../common/waiting.ts';
-import { type BucketSettings, bucketConfig, bucketProblem, streamOfBucket } from './bucket-settings.ts';
+import { apiLevelOf, type BucketSettings, bucketConfig, bucketProblem, streamOfBucket } from './bucket-settings.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { isDeleteMarker } from './client/delete-marker.ts';
 import { jetstreamErrorCode, MESSAGE_NOT_FOUND, natsErrorCode, STREAM_NOT_FOUND, WRONG_LAST_SEQUENCE } from './client/errors.ts';
@@ -64,17 +64,17 @@ export class StateBucket {
 
   /**
    * Whether `holds` can be used. Servers know its header since 2.11. But a replica with 2.10 would drop the write and differ from its leader
-   * afterwards, and clients see only the version of the leader. So this needs a leader with 2.12, which has the API level 2.
+   * afterwards, and clients see only the version of the leader. So this needs a leader with 2.12.
    */
   get hasConditions(): boolean {
-    return this.#isReplicated && Number(this.#info?.config.metadata?.['_nats.level']) >= 2;
+    return this.#isReplicated && this.#info !== undefined && apiLevelOf(this.#info.config) >= 2;
   }
 
   /** Checks the settings and the id. Only the first opening creates the bucket. @throws ProtogateError CONFIG_INVALID */
   async open(): Promise<StreamInfo> {
     const known = this.#highestRevision;
     const info = await this.#findOrCreate();
-    const problem = bucketProblem(info.config, this.#settings);
+    const problem = bucketProblem(info, this.#settings);
     if (problem !== undefined) throw errorFor('CONFIG_INVALID', problem);
     this.#info = info;
     if (this.#id === undefined && !this.#settings.ttlMs) this.#id = await this.#readOrWriteId();

@@ -27,6 +27,7 @@ import {
   type StreamPublishOptions,
 } from '../nats/client/jetstream.ts';
 import type { Headers, Message } from '../nats/client/message.ts';
+import { createStream, SAFE_REPLICAS } from '../nats/replicas.ts';
 import {
   deadLetterHeaders,
   deadLetterId,
@@ -86,7 +87,7 @@ export class DeadLetterQueue implements DeadLetters {
   }
 
   /**
-   * Finds the dead-letter stream, or creates it with the storage and replicas of the source stream, and without limits.
+   * Finds the dead-letter stream, or creates it with the storage of the source stream, and without limits.
    *
    * @throws ProtogateError CONFIG_INVALID when the dead-letter stream does not accept the subject of the dead letters; the library's error
    *   when the server does not reply
@@ -291,22 +292,14 @@ export class DeadLetterQueue implements DeadLetters {
   async #create(manager: JetStreamManager, stream: string, { config }: StreamInfo): Promise<void> {
     const { storage, num_replicas, placement } = config;
     const subjects = [subjectOf(stream, '>')];
-    try {
-      await manager.streams.add({
-        ...{ name: stream, subjects, storage, num_replicas, ...(placement && { placement }) },
-        ...{ discard: 'new', duplicate_window: nanos(DUPLICATE_WINDOW_MS) },
-      });
-    } catch (cause) {
+    const settings = { name: stream, subjects, storage, discard: 'new', duplicate_window: nanos(DUPLICATE_WINDOW_MS) } as const;
+    // Dead letters are at least as safe as their source.
+    const inherited = { ...(num_replicas >= SAFE_REPLICAS && { num_replicas }), ...(placement && { placement }) };
+    const created = await createStream(manager, { ...settings, ...inherited }, this.#options.logger).catch((cause: unknown) => {
       const remedy = `correct this, or create it yourself with the subjects ${subjects}`;
-      throw new ProtogateError('UNREACHABLE', `the stream ${stream} cannot be created (${toNatsError(cause).message})`, {
-        cause,
-        remedy,
-      });
-    }
-    this.#options.logger.info(
-      { stream, storage: config.storage, replicas: config.num_replicas },
-      `created the dead-letter stream ${stream}`,
-    );
+      throw new ProtogateError('UNREACHABLE', `the stream ${stream} cannot be created (${toNatsError(cause).message})`, { cause, remedy });
+    });
+    this.#options.logger.info({ stream, storage, replicas: created.config.num_replicas }, `created the dead-letter stream ${stream}`);
   }
 
   /**

@@ -47,7 +47,7 @@ export interface StreamsOptions {
 type Opened = Map<StreamConfig, StreamInfo>;
 
 /** KV bucket with the leases of ordered streams. Only the owner of the lease consumes. */
-const LEASE_BUCKET = 'protogate_leases';
+export const LEASE_BUCKET = 'protogate_leases';
 const API_TIMEOUT_MS = 5000;
 
 /** Ingests the streams of the configuration and manages their dead letters. */

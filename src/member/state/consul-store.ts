@@ -1,6 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { ProtogateError, toError } from '../../common/errors.ts';
+import { oncePerTurn } from '../../common/once-per-turn.ts';
+import { orAborted } from '../../common/waiting.ts';
 import { ConsulHttp, type ConsulTarget } from '../providers/consul/http.ts';
-import { checkSize, conflict, NEW, type Persistence, unreachable, type VersionedState } from './persistence.ts';
+import { AFTER_LOSS, checkSize, conflict, NEW, type Persistence, unreachable, type VersionedState } from './persistence.ts';
 import { formatKey, type StateKey } from './state-key.ts';
 
 export interface ConsulStoreOptions extends ConsulTarget {
@@ -15,17 +18,17 @@ export interface ConsulStoreOptions extends ConsulTarget {
 /** A transaction is limited to 512 KiB (`txn_max_req_len`) and contains the state as base64. */
 const MAX_BYTES = 380 * 1024;
 
+/** Contains a random id, which is lost together with the states. No state has a key without a kind. */
+const ID_KEY = '_store';
+
 interface Entry {
+  readonly Key: string;
   readonly ModifyIndex: number;
   /** Base64. Null for an empty state, and in the results of a transaction. */
   readonly Value: string | null;
 }
 
-type Operation = { readonly Verb: string; readonly Index?: number; readonly Value?: string };
-
-interface Outcome {
-  readonly Results: readonly { readonly KV: Entry }[] | null;
-}
+type Operation = { readonly Key: string; readonly Verb: string; readonly Index?: number; readonly Value?: string };
 
 /**
  * Stores state in Consul's KV store. The version is the `ModifyIndex` of the key. When a save is acknowledged, the state is replicated by
@@ -35,6 +38,8 @@ interface Outcome {
  * Each change is a transaction with one key, because `PUT ?cas=` does not return the new index, and a later read could return the index of another
  * writer. `DELETE ?cas=` also returns true when the key does not exist.
  *
+ * The key `_store` in the folder shows whether Consul still has the data. If this key is lost while the store runs, calls reject with UNREACHABLE.
+ *
  * The `consul` package is not used because it cannot abort a request.
  */
 export class ConsulStore implements Persistence {
@@ -42,6 +47,8 @@ export class ConsulStore implements Persistence {
   readonly #folder: string;
   readonly #timeoutMs: number;
   readonly #maxStateBytes: number;
+  /** The first entry of `ID_KEY` that this store has read. */
+  #id: Entry | undefined;
 
   constructor(options: ConsulStoreOptions) {
     this.#http = new ConsulHttp(options);
@@ -51,10 +58,12 @@ export class ConsulStore implements Persistence {
   }
 
   async load(key: StateKey, signal?: AbortSignal): Promise<VersionedState | undefined> {
-    // Without `consistent`, a restarted leader can respond before it has read its log. Acknowledged state would be missing in the response.
-    const path = `/kv/${this.#keyOf(key).split('/').map(encodeURIComponent).join('/')}?consistent`;
-    const entries = await this.#call<readonly Entry[]>('load', key, { method: 'GET', path, signal });
-    const entry = entries?.[0];
+    const name = this.#keyOf(key);
+    const entry = await this.#request('load', key, signal, async () => {
+      const found = await this.#read(name, signal);
+      if (found === undefined) await this.#checkId();
+      return found;
+    });
     return entry && { state: Buffer.from(entry.Value ?? '', 'base64'), version: String(entry.ModifyIndex) };
   }
 
@@ -63,12 +72,13 @@ export class ConsulStore implements Persistence {
     // For Consul, 0 means "the key does not exist".
     const Index = expected === NEW ? 0 : indexOf(key, expected);
     const Value = Buffer.from(state.buffer, state.byteOffset, state.length).toString('base64');
-    const outcome = await this.#change('save', key, expected, [{ Verb: 'cas', Index, Value }], signal);
-    return String(outcome?.Results?.[0]?.KV.ModifyIndex);
+    return String(await this.#change('save', key, expected, [{ Key: this.#keyOf(key), Verb: 'cas', Index, Value }], signal));
   }
 
   async delete(key: StateKey, expected: string, signal?: AbortSignal): Promise<void> {
-    await this.#change('delete', key, expected, [{ Verb: 'check-index', Index: indexOf(key, expected) }, { Verb: 'delete' }], signal);
+    const Key = this.#keyOf(key);
+    const check = { Key, Verb: 'check-index', Index: indexOf(key, expected) };
+    await this.#change('delete', key, expected, [check, { Key, Verb: 'delete' }], signal);
   }
 
   /** Aborts all requests in flight. */
@@ -80,39 +90,81 @@ export class ConsulStore implements Persistence {
     return `${this.#folder}/${formatKey(key, '/')}`;
   }
 
+  /** Returns the index of the key, as the first operation reports it. */
   async #change(what: string, key: StateKey, expected: string, operations: readonly Operation[], signal: AbortSignal | undefined) {
-    const Key = this.#keyOf(key);
-    const body = JSON.stringify(operations.map((operation) => ({ KV: { Key, ...operation } })));
+    const index = await this.#request(what, key, signal, async ({ Key, ModifyIndex }) => {
+      const entry = await this.#transact([...operations, { Key, Verb: 'check-index', Index: ModifyIndex }], signal);
+      if (entry === undefined) await this.#checkId();
+      return entry?.ModifyIndex;
+    });
+    if (index === undefined) throw conflict(key, expected);
+    return index;
+  }
+
+  /** Returns the result of the first operation. Undefined if a key has another index. */
+  async #transact(operations: readonly Operation[], signal?: AbortSignal): Promise<Entry | undefined> {
+    const body = JSON.stringify(operations.map((KV) => ({ KV })));
     try {
-      return await this.#call<Outcome>(what, key, { method: 'PUT', path: '/txn', body, signal });
+      const { text } = await this.#http.call('PUT', '/txn', { body, signal, limitMs: this.#timeoutMs });
+      return checked(JSON.parse(text)?.Results?.[0]?.KV, operations[0]!.Key);
     } catch (error) {
-      // 409 = an operation failed, because of its index or a missing permission. The key cannot contain the text "permission denied",
-      // because keys have no spaces.
-      if (statusOf(error) === 409 && !/permission denied/i.test((error as Error).message)) throw conflict(key, expected, error);
+      // 409 = an operation failed, because of its index or a missing permission. A proxy would not name the operation.
+      const { message } = toError(error);
+      if (statusOf(error) === 409 && message.includes('"OpIndex"') && !/permission denied/i.test(message)) return undefined;
       throw error;
     }
   }
 
-  /** Returns the parsed JSON response, or undefined for 404. */
-  async #call<T>(
-    what: string,
-    key: StateKey,
-    { method, path, body, signal }: { method: string; path: string; body?: string; signal: AbortSignal | undefined },
-  ): Promise<T | undefined> {
+  async #read(name: string, signal?: AbortSignal): Promise<Entry | undefined> {
+    // Without `consistent`, a restarted leader can respond before it has read its log. Acknowledged state would be missing in the response.
+    const path = `/kv/${name.split('/').map(encodeURIComponent).join('/')}?consistent`;
+    const { status, text, headers } = await this.#http.call('GET', path, { signal, limitMs: this.#timeoutMs, mayBeMissing: true });
+    if (status === 200) return checked(JSON.parse(text)?.[0], name);
+    if (headers['x-consul-index'] === undefined) throw new Error('status 404 is not from the KV store; check the URL and each proxy');
+    if (headers['x-consul-results-filtered-by-acls'] === 'true') throw new Error('the ACL token cannot read the key');
+    return undefined;
+  }
+
+  /** Returns the entry of the id, if Consul still has it. Without this, a missing key proves nothing. The first call creates the id. */
+  readonly #checkId = oncePerTurn(async (): Promise<Entry> => {
+    const Key = `${this.#folder}/${ID_KEY}`;
+    let found = await this.#read(Key);
+    if (found === undefined && this.#id === undefined) {
+      await this.#transact([{ Key, Verb: 'cas', Index: 0, Value: Buffer.from(randomUUID()).toString('base64') }]);
+      found = await this.#read(Key);
+    }
+    if (found === undefined || found.Value !== (this.#id ?? found).Value)
+      throw new Error(`the key ${Key} was deleted or replaced, so states may be lost too; ${AFTER_LOSS}`);
+    // An import of a backup keeps the value, but not the index.
+    this.#id = found;
+    return found;
+  });
+
+  async #request<T>(what: string, key: StateKey, signal: AbortSignal | undefined, send: (id: Entry) => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
     try {
-      const { text } = await this.#http.call(method, path, { body, signal, limitMs: this.#timeoutMs });
-      return JSON.parse(text) as T;
+      return await orAborted(this.#id === undefined ? this.#checkId().then(send) : send(this.#id), signal);
     } catch (thrown) {
       signal?.throwIfAborted();
       const status = statusOf(thrown);
-      if (status === 404) return undefined;
       const cause = toError(thrown);
       if (status === 413)
         throw new ProtogateError('TOO_LARGE', `Consul at ${this.#http.address} refuses the size: ${cause.message}`, { cause });
-      throw unreachable(`Consul at ${this.#http.address}`, what, key, cause, status >= 400 && status < 500 && status !== 429);
+      throw unreachable(`Consul at ${this.#http.address}`, what, key, cause, isFinal(status));
     }
   }
+}
+
+/** A proxy can respond with status 200 and any body. */
+function checked(entry: Partial<Entry> | undefined, name: string): Entry {
+  const hasValue = typeof entry?.Value === 'string' || entry?.Value === null;
+  if (hasValue && entry.Key === name && Number.isSafeInteger(entry.ModifyIndex)) return entry as Entry;
+  throw new Error('the response does not contain the key; check the URL and each proxy');
+}
+
+/** A proxy responds with 404 while it has no route. */
+function isFinal(status: number): boolean {
+  return status >= 400 && status < 500 && status !== 404 && status !== 429;
 }
 
 /** @throws STATE_CONFLICT for a text that cannot be a version of this store */

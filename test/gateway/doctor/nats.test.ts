@@ -115,6 +115,12 @@ describe('the checks of NATS', () => {
       titlesOf(config({ schemas: [DEMO_SCHEMAS], programs: [{ kind: 'Hello', in: 'm', state }] }, nats), 'PG507');
     assert.deepEqual([await titlesFor({ bucket: 'NEW' }), await titlesFor({ bucket: 'BRIEF', ttl: '1m' })], [[], []]);
     assert.deepEqual(await titlesFor({ bucket: 'BRIEF' }), ['PG507 NATS bucket BRIEF deletes state after 1m']);
+    assert.match((await titlesFor({ bucket: 'NEW', replicas: 3 })).join(), /cannot be created, because 3 replicas need a NATS cluster/);
+    const accounts = 'accounts { A { jetstream { max_bytes_required: true }, users [{ user: u, password: p }] } }';
+    const limited = await Rig.forTest(t, { jetStream: true, natsConfig: accounts, client: { user: 'u', pass: 'p' } });
+    const url = limited.natsUrl('u', 'p');
+    assert.match((await titlesFor({ bucket: 'NEW' }, { url })).join(), /cannot be created, because the account requires a size limit/);
+    assert.deepEqual(await titlesFor({ bucket: 'NEW', maxSize: '1MiB' }, { url }), []);
     assert.match((await titlesFor({ bucket: 'NEW' }, { url: withoutJetStream.url })).join(), /^PG507 .* JetStream is not enabled/);
   });
 

@@ -147,10 +147,16 @@ for (const dialect of ['csharp', 'go'] as const) {
       assert.deepEqual([message.subject, message.string()], ['store.a', 'data']);
       await assert.rejects(client.publishToStream({ subject: 'store.a', stream: 'OTHER' }), reason('STREAM_REFUSED'));
       await assert.rejects(client.publishToStream({ subject: 'events.nowhere' }), reason('NO_RESPONDERS'));
-      for (const answer of ['no JSON', '{}', 'null', '{"stream":"x"}', '{"stream":"x","seq":1.5}']) {
+      const notFromStream = ['no JSON', '{}', 'null', '{"stream":"x"}', '{"stream":"x","seq":1.5}', '{"stream":"x","seq":0}'];
+      // The replies of 2.10.26 and 2.11.16 if a replicated stream has refused this id before.
+      const unconfirmed = ['{"stream":"x","seq":0,"duplicate":true}', '{"error":{"code":409,"err_code":10158,"description":"in process"}}'];
+      for (const answer of [...notFromStream, ...unconfirmed]) {
         const odd = outside.subscribe('ask.odd', { max: 1, callback: (_, asked) => void asked.respond(answer) });
         await outside.flush();
-        await assert.rejects(client.publishToStream({ subject: 'ask.odd' }), reason('STREAM_REFUSED'));
+        await assert.rejects(
+          client.publishToStream({ subject: 'ask.odd' }),
+          reason(unconfirmed.includes(answer) ? 'TIMEOUT' : 'STREAM_REFUSED'),
+        );
         odd.unsubscribe();
       }
     });

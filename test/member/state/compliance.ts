@@ -14,9 +14,16 @@ export interface StoreRig {
   /** A third store with a short timeout. Only for stores with a server. */
   readonly shortTimeout?: Persistence;
   readonly server?: ServerRig;
+  /** Faults that remove or hide data, by name. Each call prepares a new store, which no other test uses. */
+  readonly faults?: Readonly<Record<string, () => Promise<Fault>>>;
   /** Larger states are rejected. */
   readonly maxStateBytes: number;
   close(): Promise<void>;
+}
+
+export interface Fault {
+  readonly store: Persistence;
+  begin(): Promise<unknown>;
 }
 
 /** A server process that the tests can kill and freeze. */
@@ -232,6 +239,26 @@ export function storeCompliance(name: string, open: () => Promise<StoreRig>, { h
         () => rig.store.delete(key, '1', aborted),
       ])
         await assert.rejects(call, /aborted by the test/);
+    });
+
+    test('confirms nothing, and reports no state as missing, after its data was removed or hidden', async () => {
+      const calls: Record<string, (store: Persistence, key: StateKey, version: string) => Promise<unknown>> = {
+        load: (store, key) => store.load(key),
+        confirm: (store, key, version) => confirm(store, key, version),
+        'confirm as new': (store, key) => confirm(store, key, NEW),
+        save: (store, key, version) => store.save(key, bytes('x'), version),
+        'save as new': (store, key) => store.save(key, bytes('x'), NEW),
+        delete: (store, key, version) => store.delete(key, version),
+      };
+      for (const [fault, prepare] of Object.entries(rig.faults ?? {}))
+        for (const [name, call] of Object.entries(calls)) {
+          const { store, begin } = await prepare();
+          const key = freshKey();
+          const version = await store.save(key, bytes('confirmed'), NEW);
+          await begin();
+          await assert.rejects(call(store, key, version), { code: /^(UNREACHABLE|STATE_CONFLICT)$/ }, `${name}: ${fault}`);
+          for (let i = 0; i < 2; i++) await assert.rejects(store.load(key), { code: 'UNREACHABLE' }, `load after ${name}: ${fault}`);
+        }
     });
 
     if (!hasServer) return;

@@ -5,6 +5,7 @@ import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/i
 import { ConsulStore, MemoryStore } from '../../../src/member/state/index.ts';
 import { startCluster } from '../../gateway/streams/nats-cluster.ts';
 import { freshKey, type StoreRig } from './compliance.ts';
+import { consulFaults, natsFaults } from './faults.ts';
 
 const TIMEOUT_MS = 60_000;
 /** Short, so that tests with a frozen server are fast. */
@@ -28,7 +29,7 @@ export async function natsRig(options: Partial<NatsStoreOptions> = {}): Promise<
     const open = (connection: NatsConnection, timeoutMs: number) => NatsStore.open({ connection, bucket: 'state', timeoutMs, ...options });
     const [store, other] = (await Promise.all(connections.map((connection) => open(connection, TIMEOUT_MS)))) as [NatsStore, NatsStore];
     const shortTimeout = await eventually(() => open(connections[0]!, SHORT_TIMEOUT_MS), { timeoutMs: TIMEOUT_MS });
-    return { store, other, shortTimeout, server, maxStateBytes: 1024 ** 2 - 256, close };
+    return { store, other, shortTimeout, server, faults: natsFaults(connections[0]!), maxStateBytes: 1024 ** 2 - 256, close };
   } catch (error) {
     await close();
     throw error;
@@ -56,11 +57,13 @@ export async function consulRig(): Promise<StoreRig> {
   const server = await ConsulServer.start({ persistent: true });
   const stores = [TIMEOUT_MS, TIMEOUT_MS, SHORT_TIMEOUT_MS].map((timeoutMs) => new ConsulStore({ url: server.url, timeoutMs }));
   const [store, other, shortTimeout] = stores as [ConsulStore, ConsulStore, ConsulStore];
+  const { faults, closeFaults } = await consulFaults(server.url);
   const close = async () => {
     for (const each of stores) each.close();
+    closeFaults();
     await server.stop();
   };
-  return { store, other, shortTimeout, server, maxStateBytes: 380 * 1024, close };
+  return { store, other, shortTimeout, server, faults, maxStateBytes: 380 * 1024, close };
 }
 
 export const rigs = { memory: memoryRig, 'NATS KV': natsRig, 'Consul KV': consulRig } as const;

@@ -6,7 +6,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { ProtogateError } from '../../../src/common/errors.ts';
-import { bucketConfig } from '../../../src/gateway/nats/bucket-settings.ts';
+import { bucketConfig, bucketProblem } from '../../../src/gateway/nats/bucket-settings.ts';
+import type { JetStreamManager, StreamConfig } from '../../../src/gateway/nats/client/jetstream.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore, type NatsStoreOptions } from '../../../src/gateway/nats/nats-store.ts';
 import { ConsulServer, eventually, NatsServer } from '../../../src/kit/testkit/index.ts';
@@ -184,6 +185,49 @@ describe('NATS KV store', () => {
       await stores[0]?.save(KEY, STATE, NEW);
       for (const store of stores) assert.ok(await store.load(KEY));
     }
+  });
+
+  test('refuses each setting of an existing bucket that can lose state', async (t) => {
+    const { connection } = await openAll(t, await start(t));
+    await connection.ready();
+    const manager: JetStreamManager = await connection.jetstreamManager(60_000);
+    const refused: Record<string, Partial<StreamConfig>> = {
+      retention: { retention: 'interest' },
+      'discard: old': { discard: 'old', max_msgs: 100 },
+      full: { discard: 'old', max_bytes: 10_000 },
+      memory: { storage: 'memory' },
+      sources: { sources: [{ name: 'OTHER' }] },
+      mirror: { mirror: { name: 'OTHER' }, subjects: [] },
+      subjects: { subjects: ['other.>'] },
+      max_msgs_per_subject: { max_msgs_per_subject: -1 },
+      discard_new_per_subject: { discard_new_per_subject: true },
+      no_ack: { no_ack: true },
+    };
+    for (const [i, [name, setting]] of Object.entries(refused).entries()) {
+      await manager.streams.add({ ...bucketConfig({ bucket: `b${i}` }), ...setting });
+      await assert.rejects(NatsStore.open({ connection, bucket: `b${i}` }), { code: 'CONFIG_INVALID', message: new RegExp(name) });
+    }
+    const info = await manager.streams.add(bucketConfig({ bucket: 'b', maxBucketBytes: 10_000 }));
+    assert.equal(bucketProblem(info, { bucket: 'b' }), undefined);
+    // The server of the tests may be too old for these settings.
+    const later = { persist_mode: 'async', allow_msg_ttl: true, allow_msg_schedules: true, allow_msg_counter: true, subject_transform: {} };
+    for (const [name, value] of Object.entries(later))
+      assert.match(bucketProblem({ ...info, config: { ...info.config, [name]: value } }, { bucket: 'b' })!.message, new RegExp(name));
+    const almostFull = { ...info, config: { ...info.config, metadata: {} }, state: { ...info.state, bytes: 9500 } };
+    assert.match(bucketProblem(almostFull, { bucket: 'b' })!.message, /almost full/);
+  });
+
+  test('notices that its bucket is back with older data, also after other writes', async (t) => {
+    const { connection, open } = await openAll(t, await start(t));
+    const store = await open();
+    const id = (await connection.client!.request('$JS.API.STREAM.MSG.GET.KV_state', '{"seq":1}')).json<{ message: { data: string } }>();
+    await store.save(KEY, STATE, await store.save(KEY, STATE, NEW));
+    const { streams } = await connection.jetstreamManager(60_000);
+    await streams.delete('KV_state');
+    await (await connection.jetstream(60_000).views.kv('state')).put('_bucket', Buffer.from(id.message.data, 'base64'));
+    await assert.rejects(store.durability(), /went back to revision 1/);
+    for (const _ of [1, 2, 3]) await connection.jetstream(60_000).publish('$KV.state.other.key');
+    await assert.rejects(store.load(KEY), /went back to revision 1/);
   });
 
   test('rejects a bucket with a TTL, and a server without JetStream', async (t) => {

@@ -76,8 +76,14 @@ export interface ConsumerConfig {
   readonly filter_subjects?: readonly string[];
 }
 
+interface AccountUsage {
+  readonly streams: number;
+  readonly limits: { readonly max_streams: number; readonly max_bytes_required: boolean | number };
+}
+
 /** Manages streams and durable consumers. */
 export interface JetStreamManager {
+  getAccountInfo(): Promise<AccountUsage & { readonly tiers?: { readonly R1?: AccountUsage; readonly R3?: AccountUsage } }>;
   readonly streams: {
     info(stream: string, options?: { readonly subjects_filter: string }): Promise<StreamInfo>;
     add(config: Partial<StreamConfig>): Promise<StreamInfo>;

@@ -25,9 +25,12 @@ export interface ConsulCall {
   readonly signal?: AbortSignal | undefined;
   /** Maximum time without data from the agent, in ms. */
   readonly limitMs: number;
+  /** Also resolve with a response of status 404. @default false */
+  readonly mayBeMissing?: boolean;
 }
 
 export interface ConsulResponse {
+  readonly status: number;
   readonly text: string;
   readonly headers: IncomingMessage['headers'];
 }
@@ -132,7 +135,7 @@ export class ConsulHttp {
     return this.#secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
   }
 
-  #send(method: string, path: string, { body, signal, limitMs }: ConsulCall): Promise<ConsulResponse> {
+  #send(method: string, path: string, { body, signal, limitMs, mayBeMissing }: ConsulCall): Promise<ConsulResponse> {
     return new Promise((resolve, reject) => {
       const request = this.#request(
         this.base + path,
@@ -144,7 +147,7 @@ export class ConsulHttp {
           response.on('end', () => {
             const text = Buffer.concat(chunks).toString();
             const { statusCode = 0, headers } = response;
-            if (statusCode === 200) resolve({ text, headers });
+            if (statusCode === 200 || (statusCode === 404 && mayBeMissing)) resolve({ status: statusCode, text, headers });
             else reject(Object.assign(new Error(this.#excerpt(text) || `status ${statusCode}`), { statusCode }));
           });
         },
