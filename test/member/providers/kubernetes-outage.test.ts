@@ -137,9 +137,11 @@ describe('a member', { concurrency: true }, () => {
   it('does not rely on its list while the server is frozen, and can leave', async (t) => {
     const { server, nodes } = await setUp(t);
     const node = await nodes.member();
+    await eventually(() => node.provider.renewal?.state === 'confirmed');
     server.freeze();
     await node.provider.checkRegistration!();
     assert.equal(node.provider.isReliable, false);
+    assert.equal(node.provider.renewal?.state, 'unconfirmed');
     await node.leave();
     assert.equal(node.log.count(/^warn: could not remove the labels/), 1);
   });
