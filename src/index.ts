@@ -257,6 +257,7 @@ export {
   type StateKey,
   StoredState,
   type StoredStateOptions,
+  storedValues,
   type VersionedState,
 } from './member/state/index.ts';
 export { type Reminder, Reminders, type ReminderTime } from './member/state/reminders.ts';

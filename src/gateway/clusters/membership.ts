@@ -26,7 +26,7 @@ import {
   MultipleActivations,
   TOPIC_KIND,
 } from '../../member/dialects/index.ts';
-import { SaveFailed } from '../../member/state/exclusive-saves.ts';
+import { SaveFailed } from '../../member/state/transactions/transactions.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import { MAX_KINDS } from '../api/max-kinds.ts';
 import type { Certificates } from '../config/certificates.ts';

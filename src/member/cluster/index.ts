@@ -1,4 +1,4 @@
-export { type ActorPart, addPart, type PartOwner, partsOf } from './activations/actor-parts.ts';
+export { ABORT, type ActorPart, addPart, type PartOwner, partsOf, replyError } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export type { GetResult } from './calls/actor-calls.ts';
@@ -13,6 +13,7 @@ export { CallInterrupted, type ClusterRequestOptions } from './calls/request.ts'
 export { Cluster } from './cluster.ts';
 export type { ClusterOptions } from './cluster-options.ts';
 export { TopologyConsensus } from './gossip/consensus.ts';
+export { CallContext } from './grains/call-context.ts';
 export { defineGrain, Grain, type GrainDefinition, type GrainHooks } from './grains/grain.ts';
 export { GrainClient, type GrainClientOptions, type GrainCluster } from './grains/grain-client.ts';
 export { type TimerCallback, Timers } from './grains/timers.ts';

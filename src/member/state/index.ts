@@ -7,3 +7,4 @@ export { NEW, type Persistence, type VersionedState } from './persistence.ts';
 export type { StateCodec } from './state-codec.ts';
 export { formatKey, parseKey, type StateKey } from './state-key.ts';
 export { StoredState, type StoredStateOptions } from './stored-state.ts';
+export { storedValues } from './transactions/record.ts';

@@ -1,8 +1,10 @@
 import type { PartOwner } from '../cluster/index.ts';
+import { freeze } from './freeze.ts';
 import { jsonCodec } from './json-codec.ts';
-import { NEW } from './persistence.ts';
 import { decodeState, encodeState, type StateCodec } from './state-codec.ts';
+import type { StateKey } from './state-key.ts';
 import { StoredPart, type StoredPartOptions } from './stored-part.ts';
+import { StateStorage } from './transactions/state-storage.ts';
 
 export interface StoredStateOptions<S> extends StoredPartOptions<S> {
   /** @default JSON, also for `bigint`, `Uint8Array` and `Date` */
@@ -15,49 +17,51 @@ export interface StoredStateOptions<S> extends StoredPartOptions<S> {
  * ```ts
  * class Cart extends CartGrainBase {
  *   readonly #cart = new StoredState(this, { initial: { items: [] as Item[] } });
- * ```
  *
- * A change is stored when `save` resolves, so reply after that.
+ *   add(item: Item) {
+ *     this.#cart.set({ items: [...this.#cart.value.items, item] });
+ * ```
  */
 export class StoredState<S> extends StoredPart<S> {
   readonly #codec: StateCodec<S>;
-  #version = NEW;
+  readonly #initial: S;
 
   /** `owner`: `this` in a generated class, or the ClusterInit of another virtual actor. Create it together with the actor. */
   constructor(owner: PartOwner, options: StoredStateOptions<S>) {
-    super(owner, options);
+    super(owner, options, (storage) => new StateStorage(storage, (bytes) => this.#decode(bytes, storage.key)));
     this.#codec = options.codec ?? jsonCodec;
+    this.#initial = options.initial;
   }
 
   /**
-   * Stores `next`, and then sets `value` to it. Await the promise before the next change. Rejects with a GrainError. If you do not catch this
-   * error, it is sent to the caller as the reply. After STATE_CONFLICT and UNREACHABLE this activation ends. After TOO_LARGE and BAD_REQUEST the state
-   * is unchanged.
+   * Sets `value` to a copy of `next`. It is stored when the method returns, before the reply leaves. If the method throws, it is undone.
+   * @throws GrainError BAD_REQUEST if `next` cannot be encoded
    */
+  set(next: S): void {
+    const { bytes, copy } = encodeState(this.#codec, next, this.storage.key);
+    this.change({ value: freeze(copy), bytes });
+  }
+
+  /** Like `set`: `value` is the initial state again, and the stored state is deleted. */
+  reset(): void {
+    this.change({ value: this.#decode(undefined, this.storage.key), bytes: undefined });
+  }
+
+  /** `set` and `flush`: the state is stored when the promise resolves. It costs a second write, for the reply. */
   async save(next: S): Promise<void> {
-    const { bytes, copy } = encodeState(this.#codec, next, this.key);
-    await this.change(copy, bytes, async () => {
-      this.#version = await this.store.save(this.key, bytes, this.#version);
-    });
+    this.set(next);
+    await this.flush();
   }
 
-  /** Deletes the stored state, and resets `value` to the initial state. Rejects like `save`. */
+  /** `reset` and `flush`. */
   async clear(): Promise<void> {
-    await this.change(this.#copyOfInitial(), undefined, async () => {
-      if (this.#version !== NEW) await this.store.delete(this.key, this.#version);
-      this.#version = NEW;
-    });
+    this.reset();
+    await this.flush();
   }
 
-  protected override async read(signal: AbortSignal): Promise<S> {
-    const stored = await this.store.load(this.key, signal);
-    if (stored === undefined) return this.#copyOfInitial();
-    this.#version = stored.version;
-    return decodeState(this.#codec, stored.state, this.key);
-  }
-
-  /** Actors can share the object `initial`. It can be undefined, which a codec need not encode. */
-  #copyOfInitial(): S {
-    return this.initial === undefined ? this.initial : encodeState(this.#codec, this.initial, this.key).copy;
+  /** Actors can share the object `initial`, so each gets a copy. It can be undefined, which a codec need not encode. */
+  #decode(bytes: Uint8Array | undefined, key: StateKey): S {
+    if (bytes !== undefined) return freeze(decodeState(this.#codec, bytes, key));
+    return this.#initial === undefined ? this.#initial : freeze(encodeState(this.#codec, this.#initial, key).copy);
   }
 }

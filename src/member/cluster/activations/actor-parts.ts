@@ -11,6 +11,8 @@ export interface ActorPart {
    * error, and the activation ends.
    */
   load?(signal: AbortSignal): Promise<void>;
+  /** Runs around each message. It calls `handle`, and can give it another context. Only one part of an actor has this method. */
+  intercept?(ctx: Context, handle: (ctx: Context) => void | Promise<void>): void | Promise<void>;
   /** Handles a message that is not for the actor itself. Returns undefined if the message is not for this part either. */
   receive?(ctx: Context): Promise<void> | undefined;
   /** Called when the activation stops or restarts. The actor still gets `Stopping` and `Stopped`. */
@@ -22,6 +24,14 @@ export const INIT = Symbol('init');
 
 /** Identifies the activation that a part belongs to: `this` in a generated class, or the ClusterInit of any other virtual actor. */
 export type PartOwner = ClusterInit | { readonly [INIT]: ClusterInit };
+
+/** The method of a context that undoes the changes of its message. */
+export const ABORT = Symbol('abort');
+
+/** Call it when an error of the actor is caught: the changes that its message has made to stored parts are undone. */
+export function abortTransaction(ctx: Context): void {
+  (ctx as { [ABORT]?(): void })[ABORT]?.();
+}
 
 export const PARTS = Symbol('parts');
 type WithParts = ClusterInit & { [PARTS]?: ActorPart[] | undefined };
@@ -64,12 +74,14 @@ export class ActorWithParts implements VirtualActor {
   readonly #actor: VirtualActor;
   readonly #init: ClusterInit;
   readonly #parts: readonly ActorPart[];
+  readonly #interceptor: ActorPart | undefined;
   #hasStarted = false;
 
   constructor(actor: VirtualActor, init: ClusterInit, parts: readonly ActorPart[]) {
     this.#actor = actor;
     this.#init = init;
     this.#parts = parts;
+    this.#interceptor = parts.find((part) => part.intercept !== undefined);
   }
 
   /** Called before the actor gets its first message. Returns undefined if there is nothing to load. Rejects with a GrainError. */
@@ -93,7 +105,8 @@ export class ActorWithParts implements VirtualActor {
     const { message } = ctx;
     if (message instanceof Started) this.#hasStarted = true;
     if (message instanceof Stopping || message instanceof Restarting) for (const part of this.#parts) part.end?.();
-    if (this.#hasStarted) return this.#receive(ctx);
+    if (!this.#hasStarted) return;
+    return this.#interceptor === undefined ? this.#receive(ctx) : this.#interceptor.intercept?.(ctx, (own) => this.#receive(own));
   }
 
   #receive(ctx: Context): void | Promise<void> {
@@ -119,6 +132,7 @@ export class ActorWithParts implements VirtualActor {
    */
   #onError(ctx: Context, error: unknown): void {
     if (!(error instanceof GrainError) || ctx.message instanceof Started) throw error;
+    abortTransaction(ctx);
     replyError(ctx, this.#init, error);
   }
 }

@@ -2,19 +2,9 @@ import type { DescService, Message } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { didYouMean, nearest } from '../../../common/nearest.ts';
 import { isThenable } from '../../../common/thenable.ts';
-import {
-  type Context,
-  EncodedMessage,
-  type PID,
-  type ReceiverContext,
-  Restarting,
-  Started,
-  Stopped,
-  Stopping,
-  Touch,
-} from '../../actor/index.ts';
+import { type Context, EncodedMessage, type ReceiverContext, Restarting, Started, Stopped, Stopping, Touch } from '../../actor/index.ts';
 import { type Dialect, type GrainRequestInfo, kindNamesOf } from '../../dialects/index.ts';
-import { INIT } from '../activations/actor-parts.ts';
+import { abortTransaction, INIT } from '../activations/actor-parts.ts';
 import type { ClusterInit, ClusterKind, KindNames, VirtualActor } from '../activations/kind.ts';
 import { GrainError } from '../calls/grain-error.ts';
 import { GrainCall, type GrainMethod, GrainReply, reflectiveMethod } from '../calls/grain-message.ts';
@@ -193,7 +183,7 @@ type AnyMethod = (request: Message, ctx: Context) => Output | Promise<Output>;
 
 /** A call of a reentrant method that has no reply yet. */
 interface PendingCall {
-  readonly sender: PID | undefined;
+  readonly ctx: Context;
   /** Never rejects. */
   readonly outcome: Promise<EncodedMessage>;
 }
@@ -254,7 +244,7 @@ class GrainActor implements VirtualActor {
   }
 
   async #restart(ctx: Context): Promise<void> {
-    const lastReplies = this.#hasPendingCalls ? this.#replyToAll(ctx) : undefined;
+    const lastReplies = this.#hasPendingCalls ? this.#replyToAll() : undefined;
     try {
       await this.#grain.onReceive?.(ctx);
     } finally {
@@ -305,7 +295,8 @@ class GrainActor implements VirtualActor {
       const handler = (this.#grain as Readonly<Record<string, AnyMethod | undefined>>)[method.name];
       if (handler === undefined) throw new GrainError('UNIMPLEMENTED', `${this.#name} does not implement ${method.desc.name}`);
       const pendingCalls = method.isReentrant ? this.#pendingCalls : undefined;
-      const result = handler.call(this.#grain, request, pendingCalls === undefined ? ctx : new CallContext(ctx as ReceiverContext));
+      const own = pendingCalls === undefined ? ctx : new CallContext(ctx as ReceiverContext);
+      const result = handler.call(this.#grain, request, own);
       if (!isThenable(result)) {
         respond(ctx, new GrainReply(method.output, result));
         return;
@@ -314,13 +305,18 @@ class GrainActor implements VirtualActor {
       if (pendingCalls === undefined) {
         return pending
           .then((output) => respond(ctx, new GrainReply(method.output, output)))
-          .catch((error: unknown) => respond(ctx, this.#error(error)));
+          .catch((error: unknown) => this.#fail(ctx, error));
       }
       const outcome = pending.then((output) => new GrainReply(method.output, output)).catch((error: unknown) => this.#error(error));
-      this.#replyLater(ctx, { sender: ctx.sender, outcome }, pendingCalls);
+      this.#replyLater(ctx, { ctx: own, outcome }, pendingCalls);
     } catch (error) {
-      respond(ctx, this.#error(error));
+      this.#fail(ctx, error);
     }
+  }
+
+  #fail(ctx: Context, error: unknown): void {
+    abortTransaction(ctx);
+    respond(ctx, this.#error(error));
   }
 
   #replyLater(ctx: Context, call: PendingCall, pendingCalls: Set<PendingCall>): void {
@@ -336,7 +332,7 @@ class GrainActor implements VirtualActor {
   }
 
   async #finishCalls(ctx: Context): Promise<void> {
-    await this.#replyToAll(ctx);
+    await this.#replyToAll();
     await this.#grain.onReceive?.(ctx);
   }
 
@@ -344,12 +340,12 @@ class GrainActor implements VirtualActor {
    * Replies to all pending calls. The actor cannot use `reenterAfter` for this, because continuations are dropped when it stops or
    * restarts. A grain that is stopped while it restarts calls this method twice. Never rejects.
    */
-  #replyToAll(ctx: Context): Promise<unknown> {
+  #replyToAll(): Promise<unknown> {
     this.#lastReplies ??= Promise.all(
-      Array.from(this.#pendingCalls ?? [], async ({ sender, outcome }) => {
+      Array.from(this.#pendingCalls ?? [], async ({ ctx, outcome }) => {
         const message = await outcome;
         try {
-          if (sender !== undefined) ctx.send(sender, message);
+          respond(ctx, message);
         } catch (error) {
           this.#log(toError(error), 'cannot send a reply');
         }

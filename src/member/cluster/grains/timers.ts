@@ -1,7 +1,7 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { MAX_DURATION_MS } from '../../../common/units.ts';
 import { type Cancel, type Context, type NotInfluenceReceiveTimeout, notInfluenceReceiveTimeout, type Timer } from '../../actor/index.ts';
-import { type ActorPart, addPart, type PartOwner } from '../activations/actor-parts.ts';
+import { type ActorPart, abortTransaction, addPart, type PartOwner } from '../activations/actor-parts.ts';
 import type { ClusterInit } from '../activations/kind.ts';
 
 /** The actor handles no message until the promise settles. */
@@ -72,6 +72,7 @@ export class Timers implements ActorPart {
       try {
         await callback(ctx);
       } catch (error) {
+        abortTransaction(ctx);
         cluster.system.limited('timer callback', kind)?.error({ kind, identity, err: toError(error) }, 'the callback of a timer failed');
       }
       isPending = false;

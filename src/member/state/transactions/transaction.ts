@@ -1,0 +1,59 @@
+import type { GrainError } from '../../cluster/index.ts';
+import type { Call, Receipt, StoredReply } from './receipts.ts';
+import { digestOf, type Replay } from './replay.ts';
+import type { Snapshot, Storage } from './storage.ts';
+
+export interface Change {
+  readonly storage: Storage;
+  readonly before: Snapshot;
+  readonly after: Snapshot;
+}
+
+/** What one message does to the stored parts of its actor. Only `Transactions` changes the fields. */
+export class Transaction {
+  /** Undefined if a repetition cannot be recognized. */
+  call: Call | undefined;
+  /**
+   * - `exclusive`: the actor handles nothing else, so all changes are those of this message.
+   * - `reentrant`: other messages run in between.
+   * - `ended`: its reply waits for the store.
+   */
+  phase: 'exclusive' | 'reentrant' | 'ended' = 'exclusive';
+  /** Changes that can still be undone. */
+  readonly held: Change[] = [];
+  /** Changes that are stored, or wait for the store. */
+  released: Change[] = [];
+  /** It has released a change, or it was reentrant during a change that could be its own. */
+  isWriter = false;
+  /** A change of it is in the store. */
+  isApplied = false;
+  /** Its result depends on changes that were not stored when it ended. */
+  restsOnChanges = false;
+  isAborted = false;
+  /** Replaces its reply. */
+  error: GrainError | undefined;
+  /** Set when a writer has succeeded. */
+  reply: StoredReply | null | undefined;
+  replay: Replay | undefined;
+
+  constructor(call: Call | undefined) {
+    this.call = call;
+  }
+
+  /**
+   * Its receipt for the next record of a storage. Undefined if it needs none there.
+   * @param isLast no other record of this commit follows. Only that one gets the reply, because the others cannot prove that it was stored
+   */
+  receiptFor(storage: Storage, isLast: boolean): Receipt | undefined {
+    if (this.call === undefined) return undefined;
+    const { id, request, keptMs } = this.call;
+    const until = storage.now + keptMs;
+    if (isLast && this.reply !== undefined) return { id, request, until, reply: this.reply };
+    if (this.phase === 'reentrant' || this.released.length === 0) return { id, request, until };
+    const changes = this.released.filter((change) => change.storage === storage);
+    if (changes.length === 0) return undefined;
+    const checkpoint = storage.checkpoint(changes[0]!.before);
+    if (checkpoint === undefined) return { id, request, until };
+    return { id, request, until, progress: { checkpoint, changes: changes.map(({ after }) => digestOf(after)) } };
+  }
+}

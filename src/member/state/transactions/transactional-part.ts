@@ -1,0 +1,247 @@
+import { isThenable } from '../../../common/thenable.ts';
+import { deferred } from '../../../common/waiting.ts';
+import {
+  type Context,
+  DeadLetterResponse,
+  EncodedMessage,
+  type Headers,
+  headersOf,
+  MessageEnvelope,
+  messageOf,
+  type PID,
+  type ReceiverContext,
+  Restarting,
+  Stopped,
+} from '../../actor/index.ts';
+import {
+  ABORT,
+  type ActorPart,
+  addPart,
+  CallContext,
+  type ClusterInit,
+  callIdOf,
+  type GrainError,
+  type PartOwner,
+  partsOf,
+  replyError,
+} from '../../cluster/index.ts';
+import { callOf, MAX_KEPT_BYTES, type StoredReply } from './receipts.ts';
+import type { Transaction } from './transaction.ts';
+import { Transactions } from './transactions.ts';
+
+/** With this many replies waiting for the store, the actor takes no further message. */
+const MAX_PENDING = 1024;
+
+type Handler = (ctx: Context) => void | Promise<void>;
+
+/** Makes each message of an actor with stored parts a transaction. */
+export class TransactionalPart implements ActorPart {
+  readonly init: ClusterInit;
+  readonly transactions: Transactions;
+  /** Resolves when the call has its result. Only for reentrant calls: the mailbox keeps the repetitions of the others back. */
+  #running: Map<string, Promise<void>> | undefined;
+
+  /** The one that all stored parts of an activation share. */
+  static of(init: ClusterInit): TransactionalPart {
+    return partsOf(init).find((part) => part instanceof TransactionalPart) ?? new TransactionalPart(init);
+  }
+
+  private constructor(owner: PartOwner) {
+    this.init = addPart(owner, this);
+    this.transactions = new Transactions(this.init);
+  }
+
+  async intercept(inner: Context, handle: Handler): Promise<void> {
+    const { transactions } = this;
+    const { headers, message, sender } = inner;
+    const id = callIdOf(this.init.cluster, headers, sender);
+    const call = id && callOf(id, this.#serialize(message));
+    const key = call && call.id + call.request;
+    const running = key && this.#running?.get(key);
+    if (running) return inner.reenterAfter(running, () => this.intercept(inner, handle));
+    const transaction = transactions.begin(call);
+    const ctx = new TransactionContext(inner as ReceiverContext, this, transaction);
+    try {
+      const recalled = transactions.recall(transaction);
+      const pending = recalled === undefined ? handle(ctx) : this.#repeat(ctx, recalled, handle);
+      if (isThenable(pending)) await pending;
+    } catch (error) {
+      ctx.fail();
+      throw error;
+    } finally {
+      if (ctx.continues) {
+        transactions.suspend(transaction);
+        if (key !== undefined) this.#noteRunning(key, ctx.ended);
+      } else {
+        ctx.end();
+        // Reads do not wait here, so they can share a confirmation.
+        if (transaction.isWriter || transactions.pending > MAX_PENDING) await ctx.ended;
+        if (message instanceof Stopped || message instanceof Restarting) await transactions.close();
+      }
+    }
+  }
+
+  #noteRunning(key: string, ended: Promise<void>): void {
+    this.#running ??= new Map();
+    this.#running.set(
+      key,
+      ended.then(() => void this.#running?.delete(key)),
+    );
+  }
+
+  async #repeat(ctx: Context, recalled: Promise<StoredReply | undefined>, handle: Handler): Promise<void> {
+    const reply = await recalled.catch((error: GrainError) => error);
+    if (reply === undefined) return handle(ctx);
+    if (reply instanceof Error) return replyError(ctx, this.init, reply);
+    if (ctx.sender === undefined) return;
+    const { typeName, base64, serializerId = 0, headers } = reply;
+    const data = Buffer.from(base64, 'base64');
+    ctx.respond(this.init.cluster.remote.serialization.deserialize(typeName, data, serializerId), headers);
+  }
+
+  /** Null if it cannot be stored. */
+  toStored(reply: unknown): StoredReply | null {
+    const serialized = this.#serialize(messageOf(reply));
+    if (serialized === undefined || serialized.data.length > MAX_KEPT_BYTES) return null;
+    const { typeName, data, serializerId } = serialized;
+    return { typeName, base64: Buffer.from(data).toString('base64'), serializerId: serializerId || undefined, headers: headersOf(reply) };
+  }
+
+  /** Undefined for an object that cannot leave this process. */
+  #serialize(message: unknown): Pick<EncodedMessage, 'typeName' | 'data' | 'serializerId'> | undefined {
+    try {
+      return message instanceof EncodedMessage ? message : this.init.cluster.remote.serialization.serialize(message);
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** Keeps the replies to a message back until its transaction allows them. The first reply ends the transaction. */
+class TransactionContext extends CallContext {
+  readonly #part: TransactionalPart;
+  readonly #transaction: Transaction;
+  readonly #ended = deferred();
+  /** A forwarded message counts as a reply, because its receiver replies instead. */
+  #outputs: { readonly target: PID; readonly message: unknown; readonly isReply: boolean }[] = [];
+  #continuations = 0;
+
+  constructor(inner: ReceiverContext, part: TransactionalPart, transaction: Transaction) {
+    super(inner);
+    this.#part = part;
+    this.#transaction = transaction;
+  }
+
+  /** Resolves when the result is sent. Never rejects. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  /** Whether a continuation can still reply, or change the state for this call. */
+  get continues(): boolean {
+    const { call, phase } = this.#transaction;
+    return phase !== 'ended' && this.#continuations > 0 && this.#outputs.length === 0 && (call ?? this.sender) !== undefined;
+  }
+
+  [ABORT](): void {
+    this.#part.transactions.abort(this.#transaction);
+  }
+
+  /** The actor has thrown an error. A reply would confirm changes that are undone. */
+  fail(): void {
+    if (this.#transaction.held.length > 0) this.#outputs = [];
+    this.#continuations = 0;
+    this[ABORT]();
+  }
+
+  override respond(message: unknown, headers?: Headers): void {
+    const { sender } = this;
+    if (sender === undefined) super.respond(message, headers);
+    else this.send(sender, headers === undefined ? message : new MessageEnvelope(message, undefined, headers));
+  }
+
+  override send(target: PID, messageOrEnvelope: unknown): void {
+    const { sender } = this;
+    if (sender?.equals(target) && sender.requestId === target.requestId) this.#hold(target, messageOrEnvelope, true);
+    else super.send(target, messageOrEnvelope);
+  }
+
+  override forward(target: PID): void {
+    this.#hold(target, this.messageOrEnvelope, false);
+  }
+
+  /** The message comes again, and is then not a repetition. */
+  override stash(): void {
+    this.#transaction.call = undefined;
+    super.stash();
+  }
+
+  override reenterAfter<T>(
+    promise: PromiseLike<T>,
+    onFulfilled: (value: T) => void | Promise<void>,
+    onRejected: (reason: unknown) => void | Promise<void> = (reason) => Promise.reject(reason),
+  ): void {
+    this.#continuations++;
+    super.reenterAfter(
+      promise,
+      (value) => this.#continue(() => onFulfilled(value)),
+      (reason) => this.#continue(() => onRejected(reason)),
+    );
+  }
+
+  #continue(callback: () => void | Promise<void>): void | Promise<void> {
+    const after = () => {
+      this.#continuations--;
+      if (!this.continues) this.end();
+      this.#part.transactions.commitInBackground();
+    };
+    const pending = callback();
+    return isThenable(pending) ? Promise.resolve(pending).then(after) : after();
+  }
+
+  #hold(target: PID, message: unknown, isReply: boolean): void {
+    const { init, transactions } = this.#part;
+    if (this.#transaction.phase === 'ended') {
+      // A further reply needs a confirmation of its own.
+      const send = () => transactions.flush().then(() => this.inner.send(target, message));
+      this.ended.then(send).catch((error: GrainError) => this.#refuse(error));
+      return;
+    }
+    const reply = messageOf(message);
+    if (isReply && reply instanceof EncodedMessage && reply.typeName === init.cluster.dialect.grain.errorTypeName) this[ABORT]();
+    // Later, so that `respond` can also come before the change.
+    if (this.#outputs.push({ target, message, isReply }) === 1) queueMicrotask(() => this.end());
+  }
+
+  end(): void {
+    const [transaction, outputs] = [this.#transaction, this.#outputs];
+    const { transactions } = this.#part;
+    if (transaction.phase === 'ended') return;
+    if (outputs.length + transaction.held.length === 0 && !transaction.isWriter) {
+      transactions.drop(transaction);
+      this.#ended.resolve();
+      return;
+    }
+    const reply = outputs.find(({ isReply }) => isReply);
+    const sendAll = () => {
+      for (const { target, message } of outputs) this.inner.send(target, message);
+    };
+    transactions
+      .end(transaction, () => (reply === undefined ? null : this.#part.toStored(reply.message)))
+      .then(sendAll, (error: GrainError) => this.#refuse(error))
+      .catch((err: unknown) => this.system.limited('reply not sent', this.#part.init.kind)?.error({ err }, 'cannot send a reply'))
+      .finally(this.#ended.resolve);
+  }
+
+  /**
+   * After a dead letter, the cluster clients of all generations send the call to the next activation. It names no target, because it must not prove
+   * that the method has not run.
+   */
+  #refuse(error: GrainError): void {
+    const { init, transactions } = this.#part;
+    const { sender } = this;
+    if (sender === undefined) replyError(this, init, error);
+    else if (transactions.mayResend(this.#transaction)) this.inner.send(sender, new DeadLetterResponse(undefined));
+    else this.inner.send(sender, init.cluster.dialect.grain.errorReply(error));
+  }
+}
