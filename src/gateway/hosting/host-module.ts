@@ -6,6 +6,7 @@ import type { Logger } from '../../common/logger.ts';
 import { orAborted } from '../../common/waiting.ts';
 import { type ClusterKind, kindName, type Persistence } from '../../member/cluster/index.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
+import { REMINDERS_KIND } from '../../member/state/reminders.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';
 import { ConfigError, type GatewayConfig } from '../config/index.ts';
 
@@ -73,17 +74,19 @@ export async function loadHosted(host: GatewayConfig['host']): Promise<Hosted> {
  * @throws ConfigError if actors of two clusters would share their states. The key of a state contains the name of the kind, but not the cluster
  */
 export function hostedKinds({ kindsIn, store }: Hosted, memberships: GatewayConfig['memberships']): readonly ClusterKind[] {
-  const hosts = new Map<string, string>();
+  const hosts = new Map<string, { readonly name: string; readonly reminders: Persistence | undefined }>();
   return memberships.flatMap((membership) => {
     const kinds = kindsIn(membership);
+    const reminders = kinds.find(({ names }) => names === REMINDERS_KIND)?.store;
     for (const name of kinds.map((kind) => kindName(kind, membership.dialect))) {
-      const other = hosts.get(name) ?? membership.name;
-      // Reminders are stored separately for each cluster.
-      if (store !== undefined && other !== membership.name && !isSystemKind(name)) {
-        const message = `the actors of ${name} in ${other} and in ${membership.name} would share their states in \`store\`: name the membership that hosts them in host.in, or run a gateway with its own module and store for each cluster`;
+      const other = hosts.get(name);
+      const isShared = store !== undefined || (reminders !== undefined && reminders === other?.reminders);
+      // The key of a reminder contains the kind of its actor, so all clusters can host `remindersKind`.
+      if (isShared && other !== undefined && other.name !== membership.name && !isSystemKind(name)) {
+        const message = `the actors of ${name} in ${other.name} and in ${membership.name} would share their ${store === undefined ? 'reminders' : 'states'} in \`store\`: name the membership that hosts them in host.in, or run a gateway with its own module and store for each cluster`;
         throw new ConfigError([{ key: 'host', message }]);
       }
-      hosts.set(name, membership.name);
+      hosts.set(name, { name: membership.name, reminders });
     }
     return kinds;
   });

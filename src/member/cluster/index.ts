@@ -1,4 +1,4 @@
-export { ABORT, type ActorPart, addPart, type PartOwner, partsOf, replyError } from './activations/actor-parts.ts';
+export { ABORT, type ActorPart, addPart, COMMITTED, isCommitted, type PartOwner, partsOf, replyError } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export type { GetResult } from './calls/actor-calls.ts';

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import type { StateKey } from '../cluster/index.ts';
+import type { Persistence, StateKey } from '../cluster/index.ts';
 import { nameOf } from './state-key.ts';
 
 export type { Persistence, VersionedState } from '../cluster/index.ts';
@@ -17,6 +17,12 @@ export function conflict(key: StateKey, expected: string, cause?: unknown): Prot
     cause,
     textForCaller: `${text}; check the state before you repeat the call`,
   });
+}
+
+/** See `Persistence.confirm`, which is optional. @throws ProtogateError STATE_CONFLICT */
+export async function confirmVersion(store: Persistence, key: StateKey, version: string): Promise<void> {
+  if (store.confirm !== undefined) await store.confirm(key, version);
+  else if (((await store.load(key))?.version ?? NEW) !== version) throw conflict(key, version);
 }
 
 /** @throws ProtogateError TOO_LARGE */

@@ -1,34 +1,59 @@
-import { backoffMs } from '../../common/backoff.ts';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { MAX_DURATION_MS } from '../../common/units.ts';
-import type { Context } from '../actor/index.ts';
+import type { Context, Timer } from '../actor/index.ts';
 import {
+  type ActorPart,
+  addPart,
   type ClusterInit,
   type ClusterKind,
+  ClusterTopology,
   defineGrain,
   GrainError,
   type GrainHooks,
   type GrainMethods,
   Timers,
+  toGrainError,
 } from '../cluster/index.ts';
-import { type CancelReminderRequest, type CheckReminderRequest, Reminders, type SetReminderRequest } from './gen/reminders_pb.ts';
-import { jsonCodec, type Persistence, type StateCodec, StoredState } from './index.ts';
-import { GROUPS, MIN_INTERVAL_MS, REMINDERS_KIND, remind } from './reminders.ts';
+import {
+  type CancelReminderRequest,
+  type ListRemindersRequest,
+  Reminders,
+  type ReminderTick,
+  type SetReminderRequest,
+} from './gen/reminders_pb.ts';
+import { jsonCodec } from './json-codec.ts';
+import { confirmVersion, type Persistence } from './persistence.ts';
+import { GROUPS, MIN_INTERVAL_MS, REMINDERS_KIND } from './reminders.ts';
+import { ReminderSender } from './reminders-sender.ts';
+import {
+  afterCancel,
+  afterSet,
+  afterTick,
+  keyOf,
+  lastSet,
+  replaceTick,
+  type StoredReminder,
+  type Table,
+  tableFormat,
+  update,
+  waitingFor,
+} from './reminders-table.ts';
+import { type Format, hasCode, SharedValue } from './reminders-value.ts';
+import { decodeState } from './state-codec.ts';
 
-/** Maximum number of reminders in one group. Many stores have a lower limit, because they limit the size of a state. */
+/** Maximum number of reminders of one kind in one group. Many stores have a lower limit, because they limit the size of a state. */
 const MAX_REMINDERS = 10_000;
-/** Maximum number of reminders that one group sends to the actors of one kind at the same time. */
-const MAX_SENDING = 32;
-const MIN_PAUSE_MS = 1000;
-const MAX_PAUSE_MS = 300_000;
-/** How long after its time a reminder is kept if no actor can receive it, because its kind was renamed or removed. */
-const MAX_UNRECEIVED_MS = 30 * 24 * 3_600_000;
+/** Pause after which a group looks for the changes of other activations, in ms of `nodeClock`. So tests can advance the actors by days. */
+const REFRESH_MS = 5000;
 
-/**
- * Stores the reminders of all virtual actors of a cluster (`Reminders`), and sends them when they are due.
- * @param options `store`: default `ClusterOptions.store`
- */
-export function remindersKind(options: { readonly store?: Persistence } = {}): ClusterKind {
+interface RemindersOptions {
+  /** @default `ClusterOptions.store` */
+  readonly store?: Persistence;
+  /** For kinds whose actors keep their state in another store, by the name that the members advertise. @default none */
+  readonly stores?: Readonly<Record<string, Persistence>>;
+}
+
+/** Stores the reminders of all virtual actors of a cluster (`Reminders`), and sends them when they are due. */
+export function remindersKind(options: RemindersOptions = {}): ClusterKind {
   const kind = defineGrain({
     service: Reminders,
     kind: REMINDERS_KIND,
@@ -36,209 +61,197 @@ export function remindersKind(options: { readonly store?: Persistence } = {}): C
     reentrant: true,
     create: (init) => new ReminderGroup(init, options),
   });
-  return { ...options, ...kind };
+  return options.store === undefined ? kind : { store: options.store, ...kind };
 }
 
-type ReminderId = Pick<SetReminderRequest, 'kind' | 'identity' | 'name'>;
-
-interface StoredReminder extends ReminderId {
-  /** Ms since 1970. */
-  readonly dueAt: number;
-  /** 0 = once. */
-  readonly everyMs: number;
-}
-
-type Stored = readonly StoredReminder[];
-/** Changes the reminders of a group. The keys come from `keyOf`. */
-type Change = (reminders: Map<string, StoredReminder>) => void;
-
-interface WaitingChange {
-  readonly apply: Change;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
-
-/** The default codec checks each value, which takes most of the time of a change. These are only strings and numbers. */
-const codec: StateCodec<Stored> = {
-  encode: (reminders) => Buffer.from(JSON.stringify(reminders)),
-  decode: jsonCodec.decode,
+const kindsFormat: Format<Set<string>> = {
+  empty: () => new Set(),
+  copy: (kinds) => new Set(kinds),
+  encode: (kinds) => jsonCodec.encode([...kinds]),
+  decode: (bytes) => new Set(jsonCodec.decode(bytes)),
 };
 
-/** The attempts to send a reminder. */
-interface Attempts {
-  readonly failures: number;
-  /** Time of the next attempt. Infinity during an attempt, and after a successful one. */
-  readonly nextAt: number;
-}
+/** Tells a group that the timers of its senders are outdated. */
+class Replan {}
 
 /**
- * The reminders of the actors that belong to one group. A reminder is changed in the store only after its actor has handled it. So it is never lost,
- * but can be sent twice, for example when this activation moves in the meantime.
+ * The reminders of the actors that belong to one group. Each kind has its own key, without the name of the cluster, as the states of its actors
+ * have. A tick is removed from the store only after its actor has handled it.
  */
-class ReminderGroup implements GrainMethods<typeof Reminders>, GrainHooks {
+class ReminderGroup implements GrainMethods<typeof Reminders>, GrainHooks, ActorPart {
   readonly #init: ClusterInit;
-  readonly #stored: StoredState<Stored>;
-  /** By key. Unlike the objects in `#stored`, these stay the same when they are saved. */
-  #reminders: ReadonlyMap<string, StoredReminder> = new Map();
+  readonly #store: Persistence;
+  readonly #stores: ReadonlyMap<string, Persistence>;
+  /** The kinds that have had reminders in this group, because a store cannot list its keys. */
+  readonly #kinds: SharedValue<Set<string>>;
+  readonly #senders = new Map<string, ReminderSender>();
   readonly #timers: Timers;
-  #cancelTimer = (): void => {};
-  readonly #attempts = new WeakMap<StoredReminder, Attempts>();
-  /** Number of reminders that are being sent, by kind. So actors that hang do not delay the reminders of other kinds. */
-  readonly #sending = new Map<string, number>();
-  #lastSave: Promise<void> = Promise.resolve();
-  /** The changes that wait for the last save. */
-  readonly #waiting: WaitingChange[] = [];
+  #refreshTimer: Timer | undefined;
+  #unsubscribe = (): void => {};
+  #hasEnded = false;
 
-  constructor(init: ClusterInit, options: { readonly store?: Persistence }) {
-    const { dialect, name } = init.cluster;
-    this.#init = init;
-    // Several clusters can use the same store.
-    this.#stored = new StoredState<Stored>(init, { ...options, codec, initial: [], name: `${dialect.name}-${name}` });
+  constructor(init: ClusterInit, { store = init.cluster.store, stores = {} }: RemindersOptions) {
+    const advice = 'set `store` in new Cluster, export it from the module in `host`, or pass it to remindersKind';
+    if (store === undefined) throw new ProtogateError('CONFIG_INVALID', `there is no store for reminders: ${advice}`);
+    this.#init = addPart(init, this);
+    this.#store = store;
+    this.#stores = new Map(Object.entries(stores));
+    this.#kinds = new SharedValue(init.cluster, store, { kind: `${REMINDERS_KIND}/kinds`, identity: init.identity }, kindsFormat);
     this.#timers = new Timers(init);
   }
 
-  onStarted(ctx: Context): void {
-    this.#reminders = new Map(this.#stored.value.map((reminder) => [keyOf(reminder), reminder]));
-    this.#sendDue(ctx);
+  async load(signal: AbortSignal): Promise<void> {
+    await this.#moveOldReminders(signal);
+    await this.#refresh();
   }
 
-  async set({ kind, identity, name, afterMs, everyMs }: SetReminderRequest, ctx: Context): Promise<void> {
+  onStarted(ctx: Context): void {
+    const { eventStream, nodeClock } = ctx.system;
+    // A new member can host the kind of a reminder that waits.
+    this.#unsubscribe = eventStream.subscribe(ClusterTopology, () => this.#replan());
+    const refreshLater = () => {
+      if (this.#hasEnded) return;
+      this.#replan();
+      this.#refreshTimer = nodeClock.setTimer(() => void this.#refresh().then(refreshLater), REFRESH_MS);
+      this.#refreshTimer.unref();
+    };
+    refreshLater();
+  }
+
+  receive(ctx: Context): Promise<void> | undefined {
+    if (!(ctx.message instanceof Replan)) return undefined;
+    for (const sender of this.#senders.values()) sender.plan(ctx);
+    return Promise.resolve();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#refreshTimer?.cancel();
+    this.#unsubscribe();
+  }
+
+  async set(request: SetReminderRequest, ctx: Context): Promise<void> {
+    const { kind, afterMs, everyMs } = request;
     // Any node can call this method, not only Reminders.
     if (!Number.isFinite(afterMs + everyMs) || (everyMs !== 0 && everyMs < MIN_INTERVAL_MS))
       throw new GrainError('BAD_REQUEST', `a reminder cannot be due after ${afterMs} ms and then every ${everyMs} ms`);
-    const reminder = { kind, identity, name, dueAt: Math.round(this.#now + afterMs), everyMs };
-    const key = keyOf(reminder);
-    if (this.#reminders.size >= MAX_REMINDERS && !this.#reminders.has(key)) throw this.#full();
-    await this.#change((reminders) => reminders.set(key, reminder)).catch((error: unknown) => {
-      throw isTooLarge(error) ? this.#full(error) : error;
+    const now = this.#now;
+    let isFull = false;
+    const change = (table: Table) => {
+      isFull = table.reminders.size >= MAX_REMINDERS && !table.reminders.has(keyOf(request));
+      return !isFull && update(table, request, (stored) => afterSet(stored, request, now));
+    };
+    await this.#use(kind, ctx, async (table) => {
+      await this.#addKind(kind);
+      await table.change(change).catch((error: unknown) => {
+        throw hasCode(error, 'TOO_LARGE') ? full(kind, table.value, error) : error;
+      });
+      if (isFull) throw full(kind, table.value);
     });
-    this.#sendDue(ctx);
   }
 
-  cancel(id: CancelReminderRequest): Promise<void> {
-    return this.#change((reminders) => reminders.delete(keyOf(id)));
+  cancel(request: CancelReminderRequest, ctx: Context): Promise<void> {
+    const change = (table: Table) => update(table, request, (stored) => afterCancel(stored, request.change));
+    return this.#use(request.kind, ctx, async (table) => {
+      // It must not overtake a `set`.
+      await this.#addKind(request.kind);
+      await table.change(change);
+    });
   }
 
-  check(sent: CheckReminderRequest): void {
-    if (this.#reminders.get(keyOf(sent))?.dueAt !== sent.dueAt)
-      throw new GrainError('NOT_FOUND', `the reminder ${sent.name} of ${sent.kind}/${sent.identity} was cancelled or replaced`);
+  async check(tick: ReminderTick, ctx: Context): Promise<void> {
+    if (waitingFor(await this.#use(tick.kind, ctx, (table) => table.current()), tick) === undefined)
+      throw new GrainError('NOT_FOUND', `the reminder ${tick.name} of ${tick.kind}/${tick.identity} was handled, cancelled or replaced`);
+  }
+
+  complete(tick: ReminderTick, ctx: Context): Promise<void> {
+    return this.#use(tick.kind, ctx, (table) =>
+      table.change((draft) => replaceTick(draft, tick, (stored) => afterTick(stored, this.#now))),
+    );
+  }
+
+  async list({ kind, identity }: ListRemindersRequest, ctx: Context) {
+    const { reminders } = await this.#use(kind, ctx, (table) => table.current());
+    const own = [...reminders.values()].filter((stored) => stored.identity === identity).flatMap((stored) => lastSet(stored) ?? []);
+    return { reminders: own.map(({ name, dueAt, everyMs }) => ({ name, dueAt, everyMs })) };
   }
 
   get #now(): number {
     return this.#init.cluster.system.clock.dateNow();
   }
 
-  /** Each save writes the whole group. So all changes that arrive during a save are stored together by the next one. */
-  #change(apply: Change): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ apply, resolve, reject });
-      if (this.#waiting.length === 1) this.#lastSave = this.#lastSave.then(() => this.#save(this.#waiting.splice(0)));
-    });
-  }
-
-  /** Never rejects: each change gets its own result. */
-  async #save(changes: readonly WaitingChange[]): Promise<void> {
-    const reminders = new Map(this.#reminders);
-    for (const { apply } of changes) apply(reminders);
+  /** Each use of a table can load the changes of another activation. */
+  async #use<T>(kind: string, ctx: Context, use: (table: SharedValue<Table>) => Promise<T>): Promise<T> {
+    const sender = this.#senderOf(kind);
     try {
-      await this.#stored.save([...reminders.values()]);
-      this.#reminders = reminders;
-      for (const { resolve } of changes) resolve();
+      return await use(sender.table);
     } catch (error) {
-      if (changes.length > 1 && isTooLarge(error)) {
-        // One change that does not fit must not prevent the others.
-        const half = changes.length >> 1;
-        await this.#save(changes.slice(0, half));
-        await this.#save(changes.slice(half));
-      } else for (const { reject } of changes) reject(error);
+      throw toGrainError(error);
+    } finally {
+      if (!this.#hasEnded) sender.plan(ctx);
     }
   }
 
-  #full(cause?: unknown): GrainError {
-    const count = this.#reminders.size;
-    const message = `the store has no room for another reminder: this is one of ${GROUPS.length} groups, and has ${count} reminders`;
-    return new GrainError('TOO_LARGE', `${message}. Cancel some, or use one reminder for several purposes`, { cause });
-  }
-
-  /** Sends the reminders that are due, and sets the timer for the next one. */
-  #sendDue(ctx: Context): void {
-    const now = this.#now;
-    let next = Number.POSITIVE_INFINITY;
-    for (const reminder of this.#reminders.values()) {
-      const nextAt = this.#attempts.get(reminder)?.nextAt ?? reminder.dueAt;
-      if (nextAt > now) next = Math.min(next, nextAt);
-      // The others follow when one of these has ended.
-      else if ((this.#sending.get(reminder.kind) ?? 0) < MAX_SENDING) this.#send(reminder, ctx);
+  #senderOf(kind: string): ReminderSender {
+    let sender = this.#senders.get(kind);
+    if (sender === undefined) {
+      const { cluster, identity } = this.#init;
+      const key = { kind: `${REMINDERS_KIND}/of/${kind}`, identity };
+      const table = new SharedValue(cluster, this.#stores.get(kind) ?? this.#store, key, tableFormat);
+      sender = new ReminderSender(cluster, kind, table, this.#timers);
+      this.#senders.set(kind, sender);
     }
-    this.#cancelTimer();
-    if (next < Number.POSITIVE_INFINITY)
-      this.#cancelTimer = this.#timers.once(Math.min(next - now, MAX_DURATION_MS), (timerCtx) => this.#sendDue(timerCtx));
+    return sender;
   }
 
-  /** Does not block this actor, because the callback of a reminder often sets the next one. */
-  #send(reminder: StoredReminder, ctx: Context): void {
-    const count = (change: 1 | -1) => this.#sending.set(reminder.kind, (this.#sending.get(reminder.kind) ?? 0) + change);
-    const failures = this.#attempts.get(reminder)?.failures ?? 0;
-    this.#attempts.set(reminder, { failures, nextAt: Number.POSITIVE_INFINITY });
-    count(1);
-    const onHandled = () => {
-      count(-1);
-      this.#replace(reminder, this.#following(reminder), ctx);
-    };
-    const onFailed = (error: unknown) => {
-      count(-1);
-      // Its actor has refused the reminder if it was cancelled or replaced meanwhile.
-      if (this.#reminders.get(keyOf(reminder)) === reminder) this.#repeatLater(reminder, failures, toError(error), ctx);
-      this.#sendDue(ctx);
-    };
-    ctx.reenterAfter(remind(this.#init.cluster, reminder), onHandled, onFailed);
+  /** Must resolve before a reminder of this kind is stored, so that the next activation finds it. */
+  async #addKind(kind: string): Promise<void> {
+    if (!this.#kinds.value.has(kind)) await this.#kinds.change((kinds) => !kinds.has(kind) && Boolean(kinds.add(kind)));
   }
 
-  #repeatLater(reminder: StoredReminder, failures: number, err: Error, ctx: Context): void {
-    const { kind, identity, name, dueAt } = reminder;
-    const isUnreceived = err instanceof ProtogateError && err.code === 'NO_SUCH_KIND';
-    const pauseMs = backoffMs(failures, { firstMs: MIN_PAUSE_MS, maxMs: MAX_PAUSE_MS });
-    const fields = { kind, identity, name, pauseMs, err };
-    // Many attempts, because the members that host the kind can start later than this one.
-    if (isUnreceived && pauseMs === MAX_PAUSE_MS && this.#now - dueAt > MAX_UNRECEIVED_MS) {
-      ctx.system.limited('reminder deleted', kind)?.warn(fields, 'a reminder was deleted, because no actor could receive it for 30 days');
-      this.#replace(reminder, undefined, ctx);
-      return;
+  #replan(): void {
+    const { cluster, self } = this.#init;
+    if ([...this.#senders.values()].some((sender) => !sender.isPlanned)) cluster.system.root.send(self, new Replan());
+  }
+
+  /** Confirms all values, and loads those that have changed. Never rejects. */
+  async #refresh(): Promise<void> {
+    const { members, system } = this.#init.cluster;
+    const warn = (error: unknown) =>
+      system.limited('reminders not read', '')?.warn({ err: toError(error) }, 'reminders cannot be read, and can be late');
+    await this.#kinds.current().catch(warn);
+    // The list of kinds rarely changes, so it expires before the reminders do.
+    const unlisted = this.#store.ttlMs ? members.flatMap(({ kinds }) => kinds) : [];
+    for (const kind of [...this.#kinds.value, ...this.#stores.keys(), ...unlisted]) this.#senderOf(kind);
+    await Promise.all([...this.#senders.values()].map(({ table }) => table.current().catch(warn)));
+  }
+
+  /** Earlier versions stored all kinds of a group under one key, with the name of the cluster. */
+  async #moveOldReminders(signal: AbortSignal): Promise<void> {
+    const { cluster, identity } = this.#init;
+    const key = { kind: `${REMINDERS_KIND}/${cluster.dialect.name}-${cluster.name}`, identity };
+    const stored = await this.#store.load(key, signal);
+    if (stored === undefined) return;
+    const old: readonly (StoredReminder & { readonly kind: string })[] = decodeState(jsonCodec, stored.state, key);
+    for (const kind of new Set(old.map((reminder) => reminder.kind))) {
+      const { table } = this.#senderOf(kind);
+      await this.#addKind(kind);
+      const seen = await table.current();
+      // Another activation can have moved the reminders, and cancelled some. Then the old key is deleted, or the table changes.
+      await confirmVersion(this.#store, key, stored.version);
+      let isOutdated = false;
+      await table.change(({ reminders }) => {
+        isOutdated = table.value !== seen;
+        if (!isOutdated) for (const { kind: own, ...reminder } of old) if (own === kind) reminders.set(keyOf(reminder), reminder);
+        return !isOutdated;
+      });
+      if (isOutdated) return this.#moveOldReminders(signal);
     }
-    this.#attempts.set(reminder, { failures: failures + 1, nextAt: this.#now + pauseMs });
-    const advice = isUnreceived ? '. Host its kind, with Reminders in the class, or it is deleted 30 days after it was due' : '';
-    ctx.system.limited('reminder not handled', kind)?.warn(fields, `a reminder was not handled, and will be sent again${advice}`);
-  }
-
-  /** Stores what follows a reminder. If the reminder was replaced meanwhile, the new one stays. */
-  #replace(reminder: StoredReminder, following: StoredReminder | undefined, ctx: Context): void {
-    const key = keyOf(reminder);
-    const changed = this.#change((reminders) => {
-      if (reminders.get(key) !== reminder) return;
-      if (following === undefined) reminders.delete(key);
-      else reminders.set(key, following);
-    });
-    // If it cannot be stored, this activation ends, and the next one sends the reminder again.
-    ctx.reenterAfter(
-      changed,
-      () => this.#sendDue(ctx),
-      () => {},
-    );
-  }
-
-  /** The next time of a periodic reminder. Times that were missed are skipped. */
-  #following(reminder: StoredReminder): StoredReminder | undefined {
-    const { dueAt, everyMs } = reminder;
-    if (everyMs === 0) return undefined;
-    const periods = Math.max(1, Math.floor((this.#now - dueAt) / everyMs) + 1);
-    return { ...reminder, dueAt: dueAt + periods * everyMs };
+    await this.#store.delete(key, stored.version, signal);
   }
 }
 
-function isTooLarge(error: unknown): boolean {
-  return error instanceof GrainError && error.reason === 'TOO_LARGE';
-}
-
-function keyOf({ kind, identity, name }: ReminderId): string {
-  return `${kind.length} ${identity.length} ${kind}${identity}${name}`;
+function full(kind: string, { reminders }: Table, cause?: unknown): GrainError {
+  const message = `the store has no room for another reminder: this is one of ${GROUPS.length} groups, and has ${reminders.size} reminders of ${kind}`;
+  return new GrainError('TOO_LARGE', `${message}. Cancel some, or use one reminder for several purposes`, { cause });
 }

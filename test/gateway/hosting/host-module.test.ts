@@ -68,5 +68,7 @@ describe('the kinds of a host module', () => {
     assert.throws(() => kindsOf('Cart', new MemoryStore()), { code: 'CONFIG_INVALID', message });
     assert.equal(kindsOf('Cart'), 4);
     assert.equal(kindsOf({ go: 'Cart', csharp: 'shop.Cart' }, new MemoryStore()), 4);
+    const kinds = [cart('Cart'), remindersKind({ store: new MemoryStore() })];
+    assert.throws(() => hostedKinds({ kindsIn: () => kinds, store: undefined }, memberships), /would share their reminders/);
   });
 });

@@ -115,10 +115,10 @@ function openShop(t: TestContext, dialect: 'csharp' | 'go', onRemind: OnRemind, 
   };
 }
 
-const storedIn = async (store: Persistence, dialect: string) => {
-  const states = await Promise.all(GROUPS.map((identity) => store.load({ kind: `${REMINDERS_KIND}/${dialect}-shop`, identity })));
+const storedIn = async (store: Persistence) => {
+  const states = await Promise.all(GROUPS.map((identity) => store.load({ kind: `${REMINDERS_KIND}/of/Cart`, identity })));
   return states.flatMap((stored) =>
-    stored === undefined ? [] : (JSON.parse(Buffer.from(stored.state).toString()) as { name: string; dueAt: number }[]),
+    stored === undefined ? [] : (JSON.parse(Buffer.from(stored.state).toString())[0] as { name: string; dueAt: number }[]),
   );
 };
 
@@ -147,14 +147,14 @@ for (const [dialect, openStore] of [
       assert.deepEqual(reminded, []);
       await shop.advance(1, () => reminded.length === 2);
       assert.deepEqual(reminded.splice(0).sort(), ['alice pay', 'roger pay']);
-      await eventually(async () => (await storedIn(store, dialect)).length === 1);
+      await eventually(async () => (await storedIn(store)).length === 1);
 
       await shop.close();
       await shop.advance(60.5 * MINUTE);
       await join();
       // If the member of the cart does not know the other one yet, the reminder is sent again after a second.
       await shop.advance(0, () => reminded.length === 1, 100);
-      await eventually(async () => (await storedIn(store, dialect))[0]?.dueAt === shop.startedAt + 62 * MINUTE);
+      await eventually(async () => (await storedIn(store))[0]?.dueAt === shop.startedAt + 62 * MINUTE);
       await shop.advance(MINUTE / 2, () => reminded.length === 2);
       assert.deepEqual(reminded, ['roger news', 'roger news']);
     });
@@ -215,9 +215,9 @@ describe('a reminder', () => {
     const shop = openShop(t, 'go', onRemind, store);
     await call(await shop.join(), 'set pay {"afterMs":0}');
     for (const count of [1, 2, 3]) await shop.advance(count * 1000, () => attempts.length === count);
-    await eventually(async () => (await storedIn(store, 'go'))[0]!.dueAt > shop.startedAt + MINUTE);
+    await eventually(async () => (await storedIn(store))[0]!.dueAt > shop.startedAt + MINUTE);
     await shop.advance(MINUTE, () => attempts.length === 4);
-    await eventually(async () => (await storedIn(store, 'go')).length === 0);
+    await eventually(async () => (await storedIn(store)).length === 0);
   });
 
   it('is not lost while the cluster is split, and both halves change the same reminders', async (t) => {
@@ -225,16 +225,15 @@ describe('a reminder', () => {
     const store = new MemoryStore();
     const halves = [0, 1].map(() => openShop(t, 'go', (name) => void reminded.add(name), store));
     const [first, second] = (await Promise.all(halves.map((half) => half.join()))) as [Cluster, Cluster];
-    // Now both have loaded the reminders. The first half may get a conflict.
+    // Now both have loaded the reminders.
     await call(second, 'cancel x');
-    await call(first, 'cancel x').catch(() => {});
+    await call(first, 'cancel x');
     await call(first, `set a {"afterMs":${MINUTE}}`);
-    // The second half has an older state. Its caller gets a conflict, and calls again.
-    await assert.rejects(call(second, `set b {"afterMs":${MINUTE}}`), reasonIs('STATE_CONFLICT'));
+    // The second half has an older state. Its caller does not notice this.
     await call(second, `set b {"afterMs":${MINUTE}}`);
     await halves[0]!.advance(MINUTE, () => reminded.has('a'));
     await halves[1]!.advance(MINUTE, () => reminded.has('b'));
-    await eventually(async () => (await storedIn(store, 'go')).length === 0);
+    await eventually(async () => (await storedIn(store)).length === 0);
   });
 
   it('has one receiver: an actor cannot have two Reminders', () => {
@@ -260,14 +259,12 @@ describe('a reminder', () => {
     const member = await shop.join();
     await call(member, `set pay {"everyMs":${MINUTE}}`);
     isDown = true;
-    await shop.advance(MINUTE, () => reminded.length === 1);
-    const cancelled = call(member, 'cancel x').catch(() => {});
-    await eventually(() => shop.logger.lines.some(({ message }) => message === 'an activation cannot start'));
+    await shop.advance(MINUTE, () => shop.logger.lines.some(({ message }) => message.startsWith('a reminder was not handled')));
+    await assert.rejects(call(member, 'cancel x'), reasonIs('UNREACHABLE'));
+    assert.deepEqual(reminded, []);
     isDown = false;
-    await cancelled;
-    await call(member, 'cancel x');
-    await shop.advance(0, () => reminded.length === 2);
-    await eventually(async () => (await storedIn(memory, 'go'))[0]?.dueAt === shop.startedAt + 2 * MINUTE);
+    await shop.advance(SECOND * 2, () => reminded.length === 1);
+    await eventually(async () => (await storedIn(memory))[0]?.dueAt === shop.startedAt + 2 * MINUTE);
     assert.ok(shop.logger.lines.filter(({ level }) => level !== 'info').length < 10);
   });
 
@@ -279,34 +276,27 @@ describe('a reminder', () => {
     await assert.rejects(set(0, 1), reasonIs('BAD_REQUEST'));
   });
 
-  for (const [cause, kinds, problem] of [
-    ['no member hosts its kind', [], /no member hosts the kind Cart/],
-    [
-      'its kind has no Reminders',
-      [defineGrain({ service: RemindersService, kind: 'Cart', create: () => ({}) as GrainMethods<typeof RemindersService> })],
-      /the actors of Cart have no Reminders/,
-    ],
-  ] as const)
-    it(`is deleted after 30 days if ${cause}`, async (t) => {
-      const store = new MemoryStore();
-      const shop = openShop(t, 'csharp', () => {}, store);
-      await call(await shop.join(), `set pay {"everyMs":${MINUTE}}`);
-      await shop.close();
-      await shop.join([...kinds, remindersKind({ store })]);
-      const repeat = async () => {
-        await shop.advance(5 * MINUTE);
-        await quiet();
-        return (await storedIn(store, 'csharp')).length === 0;
-      };
-      for (let i = 0; i < 12; i++) assert.equal(await repeat(), false);
-      const warning = shop.logger.lines.find(({ message }) => message.includes('Host its kind, with Reminders in the class'));
-      assert.match(String(warning?.fields['err']), problem);
-      await shop.advance(30 * 24 * 60 * MINUTE);
-      await eventually(repeat);
-    });
+  it('is deleted after 30 days if its kind has no Reminders', async (t) => {
+    const store = new MemoryStore();
+    const shop = openShop(t, 'csharp', () => {}, store);
+    await call(await shop.join(), `set pay {"everyMs":${MINUTE}}`);
+    await shop.close();
+    const kind = defineGrain({ service: RemindersService, kind: 'Cart', create: () => ({}) as GrainMethods<typeof RemindersService> });
+    await shop.join([kind, remindersKind({ store })]);
+    const repeat = async () => {
+      await shop.advance(5 * MINUTE);
+      await quiet();
+      return (await storedIn(store)).length === 0;
+    };
+    for (let i = 0; i < 12; i++) assert.equal(await repeat(), false);
+    const warning = shop.logger.lines.find(({ message }) => message.includes('Host its kind, with Reminders in the class'));
+    assert.match(String(warning?.fields['err']), /the actors of Cart have no Reminders/);
+    await shop.advance(30 * 24 * 60 * MINUTE);
+    await eventually(repeat);
+  });
 
   it('cannot be set if the time is invalid, no member stores reminders, or the store is full', async (t) => {
-    const store = new MemoryStore({ maxStateBytes: 100 });
+    const store = new MemoryStore({ maxStateBytes: 200 });
     const shop = openShop(t, 'csharp', () => {}, store);
     const member = await shop.join([shop.cart]);
     await assert.rejects(call(member, 'set pay {"afterMs":-1}'), /use 0 or more/);

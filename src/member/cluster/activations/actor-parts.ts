@@ -15,6 +15,8 @@ export interface ActorPart {
   intercept?(ctx: Context, handle: (ctx: Context) => void | Promise<void>): void | Promise<void>;
   /** Handles a message that is not for the actor itself. Returns undefined if the message is not for this part either. */
   receive?(ctx: Context): Promise<void> | undefined;
+  /** Called after the actor has handled `Started`, before its next message. */
+  started?(): void;
   /** Called when the activation stops or restarts. The actor still gets `Stopping` and `Stopped`. */
   end?(): void;
 }
@@ -31,6 +33,14 @@ export const ABORT = Symbol('abort');
 /** Call it when an error of the actor is caught: the changes that its message has made to stored parts are undone. */
 export function abortTransaction(ctx: Context): void {
   (ctx as { [ABORT]?(): void })[ABORT]?.();
+}
+
+/** The method of a context that tells whether its reply was sent. */
+export const COMMITTED = Symbol('committed');
+
+/** Call it after the reply. Resolves with true when the changes of the message are stored, and with false if they may be not. Never rejects. */
+export function isCommitted(ctx: Context): Promise<boolean> {
+  return (ctx as { [COMMITTED]?(): Promise<boolean> })[COMMITTED]?.() ?? Promise.resolve(true);
 }
 
 export const PARTS = Symbol('parts');
@@ -76,6 +86,7 @@ export class ActorWithParts implements VirtualActor {
   readonly #parts: readonly ActorPart[];
   readonly #interceptor: ActorPart | undefined;
   #hasStarted = false;
+  #isStarting = false;
 
   constructor(actor: VirtualActor, init: ClusterInit, parts: readonly ActorPart[]) {
     this.#actor = actor;
@@ -103,7 +114,9 @@ export class ActorWithParts implements VirtualActor {
 
   receive(ctx: Context): void | Promise<void> {
     const { message } = ctx;
-    if (message instanceof Started) this.#hasStarted = true;
+    if (this.#isStarting) for (const part of this.#parts) part.started?.();
+    this.#isStarting = message instanceof Started;
+    this.#hasStarted ||= this.#isStarting;
     if (message instanceof Stopping || message instanceof Restarting) for (const part of this.#parts) part.end?.();
     if (!this.#hasStarted) return;
     return this.#interceptor === undefined ? this.#receive(ctx) : this.#interceptor.intercept?.(ctx, (own) => this.#receive(own));

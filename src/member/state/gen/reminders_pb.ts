@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file reminders.proto.
  */
 export const file_reminders: GenFile = /*@__PURE__*/
-  fileDesc("Cg9yZW1pbmRlcnMucHJvdG8SB2dhdGV3YXkiZgoSU2V0UmVtaW5kZXJSZXF1ZXN0EgwKBGtpbmQYASABKAkSEAoIaWRlbnRpdHkYAiABKAkSDAoEbmFtZRgDIAEoCRIQCghhZnRlcl9tcxgEIAEoARIQCghldmVyeV9tcxgFIAEoASJFChVDYW5jZWxSZW1pbmRlclJlcXVlc3QSDAoEa2luZBgBIAEoCRIQCghpZGVudGl0eRgCIAEoCRIMCgRuYW1lGAMgASgJIlQKFENoZWNrUmVtaW5kZXJSZXF1ZXN0EgwKBGtpbmQYASABKAkSEAoIaWRlbnRpdHkYAiABKAkSDAoEbmFtZRgDIAEoCRIOCgZkdWVfYXQYBCABKAEyyQEKCVJlbWluZGVycxI6CgNTZXQSGy5nYXRld2F5LlNldFJlbWluZGVyUmVxdWVzdBoWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eRJACgZDYW5jZWwSHi5nYXRld2F5LkNhbmNlbFJlbWluZGVyUmVxdWVzdBoWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eRI+CgVDaGVjaxIdLmdhdGV3YXkuQ2hlY2tSZW1pbmRlclJlcXVlc3QaFi5nb29nbGUucHJvdG9idWYuRW1wdHlCJ1oRcHJvdG9nYXRlL2dhdGV3YXmqAhFQcm90b2dhdGUuR2F0ZXdheWIGcHJvdG8z", [file_google_protobuf_empty]);
+  fileDesc("Cg9yZW1pbmRlcnMucHJvdG8SB2dhdGV3YXkiuAEKElNldFJlbWluZGVyUmVxdWVzdBIMCgRraW5kGAEgASgJEhAKCGlkZW50aXR5GAIgASgJEgwKBG5hbWUYAyABKAkSEAoIYWZ0ZXJfbXMYBCABKAESEAoIZXZlcnlfbXMYBSABKAESJwoGY2hhbmdlGAYgASgLMhcuZ2F0ZXdheS5SZW1pbmRlckNoYW5nZRISCgprZWVwc190aW1lGAcgASgIEhMKC2lzX3N0YXJ0aW5nGAggASgIIm4KFUNhbmNlbFJlbWluZGVyUmVxdWVzdBIMCgRraW5kGAEgASgJEhAKCGlkZW50aXR5GAIgASgJEgwKBG5hbWUYAyABKAkSJwoGY2hhbmdlGAQgASgLMhcuZ2F0ZXdheS5SZW1pbmRlckNoYW5nZSJZCg5SZW1pbmRlckNoYW5nZRIKCgJpZBgBIAEoCRITCgtpc19yZXBlYXRlZBgCIAEoCBImCgdydW5uaW5nGAMgASgLMhUuZ2F0ZXdheS5SZW1pbmRlclRpY2siWAoMUmVtaW5kZXJUaWNrEgwKBGtpbmQYASABKAkSEAoIaWRlbnRpdHkYAiABKAkSDAoEbmFtZRgDIAEoCRIOCgZkdWVfYXQYBCABKAESCgoCaWQYBSABKAkiNgoUTGlzdFJlbWluZGVyc1JlcXVlc3QSDAoEa2luZBgBIAEoCRIQCghpZGVudGl0eRgCIAEoCSKJAQoVTGlzdFJlbWluZGVyc1Jlc3BvbnNlEjcKCXJlbWluZGVycxgBIAMoCzIkLmdhdGV3YXkuTGlzdFJlbWluZGVyc1Jlc3BvbnNlLkVudHJ5GjcKBUVudHJ5EgwKBG5hbWUYASABKAkSDgoGZHVlX2F0GAIgASgBEhAKCGV2ZXJ5X21zGAMgASgBMsMCCglSZW1pbmRlcnMSOgoDU2V0EhsuZ2F0ZXdheS5TZXRSZW1pbmRlclJlcXVlc3QaFi5nb29nbGUucHJvdG9idWYuRW1wdHkSQAoGQ2FuY2VsEh4uZ2F0ZXdheS5DYW5jZWxSZW1pbmRlclJlcXVlc3QaFi5nb29nbGUucHJvdG9idWYuRW1wdHkSNgoFQ2hlY2sSFS5nYXRld2F5LlJlbWluZGVyVGljaxoWLmdvb2dsZS5wcm90b2J1Zi5FbXB0eRI5CghDb21wbGV0ZRIVLmdhdGV3YXkuUmVtaW5kZXJUaWNrGhYuZ29vZ2xlLnByb3RvYnVmLkVtcHR5EkUKBExpc3QSHS5nYXRld2F5Lkxpc3RSZW1pbmRlcnNSZXF1ZXN0Gh4uZ2F0ZXdheS5MaXN0UmVtaW5kZXJzUmVzcG9uc2VCJ1oRcHJvdG9nYXRlL2dhdGV3YXmqAhFQcm90b2dhdGUuR2F0ZXdheWIGcHJvdG8z", [file_google_protobuf_empty]);
 
 /**
  * @generated from message gateway.SetReminderRequest
@@ -47,6 +47,25 @@ export type SetReminderRequest = Message<"gateway.SetReminderRequest"> & {
    * @generated from field: double every_ms = 5;
    */
   everyMs: number;
+
+  /**
+   * @generated from field: gateway.ReminderChange change = 6;
+   */
+  change?: ReminderChange | undefined;
+
+  /**
+   * Nothing changes if the reminder was set with the same after_ms and every_ms.
+   *
+   * @generated from field: bool keeps_time = 7;
+   */
+  keepsTime: boolean;
+
+  /**
+   * The actor is starting. A tick that is due still runs.
+   *
+   * @generated from field: bool is_starting = 8;
+   */
+  isStarting: boolean;
 };
 
 /**
@@ -74,6 +93,11 @@ export type CancelReminderRequest = Message<"gateway.CancelReminderRequest"> & {
    * @generated from field: string name = 3;
    */
   name: string;
+
+  /**
+   * @generated from field: gateway.ReminderChange change = 4;
+   */
+  change?: ReminderChange | undefined;
 };
 
 /**
@@ -84,9 +108,42 @@ export const CancelReminderRequestSchema: GenMessage<CancelReminderRequest> = /*
   messageDesc(file_reminders, 1);
 
 /**
- * @generated from message gateway.CheckReminderRequest
+ * @generated from message gateway.ReminderChange
  */
-export type CheckReminderRequest = Message<"gateway.CheckReminderRequest"> & {
+export type ReminderChange = Message<"gateway.ReminderChange"> & {
+  /**
+   * Random, and the same in all attempts.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * An earlier attempt has no reply, and can still arrive.
+   *
+   * @generated from field: bool is_repeated = 2;
+   */
+  isRepeated: boolean;
+
+  /**
+   * Set if the callback of this reminder makes the change. The change then takes effect after this tick.
+   *
+   * @generated from field: gateway.ReminderTick running = 3;
+   */
+  running?: ReminderTick | undefined;
+};
+
+/**
+ * Describes the message gateway.ReminderChange.
+ * Use `create(ReminderChangeSchema)` to create a new message.
+ */
+export const ReminderChangeSchema: GenMessage<ReminderChange> = /*@__PURE__*/
+  messageDesc(file_reminders, 2);
+
+/**
+ * @generated from message gateway.ReminderTick
+ */
+export type ReminderTick = Message<"gateway.ReminderTick"> & {
   /**
    * @generated from field: string kind = 1;
    */
@@ -103,27 +160,104 @@ export type CheckReminderRequest = Message<"gateway.CheckReminderRequest"> & {
   name: string;
 
   /**
-   * When the reminder is due, in ms since 1970.
+   * In ms since 1970.
    *
    * @generated from field: double due_at = 4;
    */
   dueAt: number;
+
+  /**
+   * The id of the change that has set the reminder.
+   *
+   * @generated from field: string id = 5;
+   */
+  id: string;
 };
 
 /**
- * Describes the message gateway.CheckReminderRequest.
- * Use `create(CheckReminderRequestSchema)` to create a new message.
+ * Describes the message gateway.ReminderTick.
+ * Use `create(ReminderTickSchema)` to create a new message.
  */
-export const CheckReminderRequestSchema: GenMessage<CheckReminderRequest> = /*@__PURE__*/
-  messageDesc(file_reminders, 2);
+export const ReminderTickSchema: GenMessage<ReminderTick> = /*@__PURE__*/
+  messageDesc(file_reminders, 3);
 
 /**
+ * @generated from message gateway.ListRemindersRequest
+ */
+export type ListRemindersRequest = Message<"gateway.ListRemindersRequest"> & {
+  /**
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string identity = 2;
+   */
+  identity: string;
+};
+
+/**
+ * Describes the message gateway.ListRemindersRequest.
+ * Use `create(ListRemindersRequestSchema)` to create a new message.
+ */
+export const ListRemindersRequestSchema: GenMessage<ListRemindersRequest> = /*@__PURE__*/
+  messageDesc(file_reminders, 4);
+
+/**
+ * @generated from message gateway.ListRemindersResponse
+ */
+export type ListRemindersResponse = Message<"gateway.ListRemindersResponse"> & {
+  /**
+   * @generated from field: repeated gateway.ListRemindersResponse.Entry reminders = 1;
+   */
+  reminders: ListRemindersResponse_Entry[];
+};
+
+/**
+ * Describes the message gateway.ListRemindersResponse.
+ * Use `create(ListRemindersResponseSchema)` to create a new message.
+ */
+export const ListRemindersResponseSchema: GenMessage<ListRemindersResponse> = /*@__PURE__*/
+  messageDesc(file_reminders, 5);
+
+/**
+ * @generated from message gateway.ListRemindersResponse.Entry
+ */
+export type ListRemindersResponse_Entry = Message<"gateway.ListRemindersResponse.Entry"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * In ms since 1970.
+   *
+   * @generated from field: double due_at = 2;
+   */
+  dueAt: number;
+
+  /**
+   * 0: once.
+   *
+   * @generated from field: double every_ms = 3;
+   */
+  everyMs: number;
+};
+
+/**
+ * Describes the message gateway.ListRemindersResponse.Entry.
+ * Use `create(ListRemindersResponse_EntrySchema)` to create a new message.
+ */
+export const ListRemindersResponse_EntrySchema: GenMessage<ListRemindersResponse_Entry> = /*@__PURE__*/
+  messageDesc(file_reminders, 5, 0);
+
+/**
+ * A tick is one due time of a reminder. The store confirms each reply.
+ *
  * @generated from service gateway.Reminders
  */
 export const Reminders: GenService<{
   /**
-   * Replaces the reminder of this name.
-   *
    * @generated from rpc gateway.Reminders.Set
    */
   set: {
@@ -140,14 +274,32 @@ export const Reminders: GenService<{
     output: typeof EmptySchema;
   },
   /**
-   * Fails if the reminder was cancelled or replaced. Actors call it before they handle a reminder.
+   * Fails if the tick was handled, cancelled or replaced. Actors call it before they handle a tick.
    *
    * @generated from rpc gateway.Reminders.Check
    */
   check: {
     methodKind: "unary";
-    input: typeof CheckReminderRequestSchema;
+    input: typeof ReminderTickSchema;
     output: typeof EmptySchema;
+  },
+  /**
+   * Actors call it after they have handled a tick.
+   *
+   * @generated from rpc gateway.Reminders.Complete
+   */
+  complete: {
+    methodKind: "unary";
+    input: typeof ReminderTickSchema;
+    output: typeof EmptySchema;
+  },
+  /**
+   * @generated from rpc gateway.Reminders.List
+   */
+  list: {
+    methodKind: "unary";
+    input: typeof ListRemindersRequestSchema;
+    output: typeof ListRemindersResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_reminders, 0);

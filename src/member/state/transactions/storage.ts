@@ -1,6 +1,6 @@
 import { ProtogateError } from '../../../common/errors.ts';
 import type { Clock } from '../../actor/index.ts';
-import { conflict, NEW, type Persistence, spaceOf } from '../persistence.ts';
+import { confirmVersion, type Persistence, spaceOf } from '../persistence.ts';
 import { nameOf, type StateKey } from '../state-key.ts';
 import { type Receipt, Receipts } from './receipts.ts';
 import { decodeRecord, encodeRecord, type StoredRecord } from './record.ts';
@@ -65,11 +65,7 @@ export abstract class Storage<V = unknown> {
 
   /** Resolves if `stored` was the latest value at some time during this call. @throws STATE_CONFLICT */
   confirm(): Promise<void> {
-    return this.#refresh(async () => {
-      const { store, guard } = this;
-      if (store.confirm !== undefined) await store.confirm(guard.key, guard.version);
-      else if (((await store.load(guard.key))?.version ?? NEW) !== guard.version) throw conflict(guard.key, guard.version);
-    });
+    return this.#refresh(() => confirmVersion(this.store, this.guard.key, this.guard.version));
   }
 
   /** Stores the changes and the receipts in one compare-and-swap. Rejects like `Persistence.save`. */

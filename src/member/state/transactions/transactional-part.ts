@@ -19,6 +19,7 @@ import {
   addPart,
   CallContext,
   type ClusterInit,
+  COMMITTED,
   callIdOf,
   type GrainError,
   type PartOwner,
@@ -125,6 +126,7 @@ class TransactionContext extends CallContext {
   /** A forwarded message counts as a reply, because its receiver replies instead. */
   #outputs: { readonly target: PID; readonly message: unknown; readonly isReply: boolean }[] = [];
   #continuations = 0;
+  #isCommitted = false;
 
   constructor(inner: ReceiverContext, part: TransactionalPart, transaction: Transaction) {
     super(inner);
@@ -141,6 +143,11 @@ class TransactionContext extends CallContext {
   get continues(): boolean {
     const { call, phase } = this.#transaction;
     return phase !== 'ended' && this.#continuations > 0 && this.#outputs.length === 0 && (call ?? this.sender) !== undefined;
+  }
+
+  async [COMMITTED](): Promise<boolean> {
+    await this.ended;
+    return this.#isCommitted;
   }
 
   [ABORT](): void {
@@ -224,6 +231,7 @@ class TransactionContext extends CallContext {
     }
     const reply = outputs.find(({ isReply }) => isReply);
     const sendAll = () => {
+      this.#isCommitted = true;
       for (const { target, message } of outputs) this.inner.send(target, message);
     };
     transactions
