@@ -27,7 +27,7 @@ export type NatsStoreOptions = BucketOptions & (NatsTarget | { readonly connecti
 
 interface BucketOptions extends BucketSettings {
   /**
-   * What happens if the bucket is deleted, purged or replaced while the store uses it. `fail`: calls reject with UNREACHABLE. `continue`: one
+   * The behavior after the bucket is deleted, purged or replaced while the store uses it. `fail`: calls reject with UNREACHABLE. `continue`: one
    * call rejects, and then the store uses an empty bucket.
    * @default `fail`, but `continue` with the storage `memory`
    */
