@@ -34,6 +34,7 @@ const ALLOWED: Readonly<Record<string, readonly [lines: number, reason: string]>
   'src/member/remote/certificate-problems.ts': [2, OF_OTHERS],
   'src/member/remote/grpc-transport.ts': [1, OF_OTHERS],
   'src/member/remote/identify.ts': [1, OF_OTHERS],
+  'src/member/state/consul-store.ts': [1, OF_OTHERS],
   'src/member/state/reminders.ts': [1, WIRE],
 };
 
