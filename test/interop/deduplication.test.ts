@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ConsulServer, eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
+import type { ActorProcess } from '../../src/member/actor/actor-process.ts';
 import { type Context, EncodedMessage, type PID } from '../../src/member/actor/index.ts';
 import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { MemoryStore, StoredState } from '../../src/member/state/index.ts';
 import { MemoryLogger } from '../member/actor/support.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -21,18 +23,56 @@ class SilentActor {
   }
 }
 
-describe('a request that a C# caller repeats after 5 s without a reply', { skip: skipWithout('csharp') }, () => {
+/** Stores two steps for each call, and replies with all steps. */
+class Steps {
+  readonly store = new MemoryStore();
+  /** The identities whose method has begun, once for each time. */
+  readonly runs: string[] = [];
+  /** Runs between the two steps. */
+  between: (identity: string, self: PID) => unknown = () => {};
+
+  readonly kind: ClusterKind = {
+    names: 'Steps',
+    types: ['hello.HelloRequest', answer.typeName],
+    create: (init) => {
+      const state = new StoredState(init, { initial: '' });
+      return {
+        receive: async (ctx) => {
+          if (!(ctx.message instanceof EncodedMessage)) return;
+          this.runs.push(init.identity);
+          await state.save(`${state.value}1`);
+          await this.between(init.identity, ctx.self);
+          await state.save(`${state.value}2`);
+          ctx.respond(new EncodedMessage(answer.typeName, Buffer.from(`\n${String.fromCharCode(state.value.length)}${state.value}`)));
+        },
+      };
+    },
+  };
+
+  /** Makes the activation outdated, as the write of another activation does. Only the first time for each identity. */
+  async overtake(identity: string): Promise<void> {
+    if (this.runs.filter((each) => each === identity).length > 1) return;
+    const key = { kind: 'Steps', identity };
+    const { state, version } = (await this.store.load(key))!;
+    await this.store.save(key, state, version);
+  }
+}
+
+async function request(peer: Peer, kind: string, identity: string, more = {}): Promise<string> {
+  const fields = { kind, identity, type: 'hello.HelloRequest', json: { name: 'x' }, raw: true, timeoutMs: 60_000, ...more };
+  return (await peer.call<{ json: { message: string } }>('request', fields, 60_000)).json.message;
+}
+
+describe('a request that a C# caller repeats after 5 s without a reply', { skip: skipWithout('csharp'), concurrency: true }, () => {
   const plain = new SilentActor('Plain');
   const once = new SilentActor('Once', { deduplicationWindowMs: 60_000 });
+  const steps = new Steps();
   const logger = new MemoryLogger();
   let server: ConsulServer;
   let peer: Peer;
   let cluster: Cluster;
 
-  const ask = (kind: string) => {
-    const fields = { kind, identity: 'Roger', type: 'hello.HelloRequest', json: { name: 'x' }, raw: true, timeoutMs: 60_000 };
-    return peer.call<{ json: { message: string } }>('request', fields, 60_000);
-  };
+  const ask = (kind: string) => request(peer, kind, 'Roger');
 
   before(async () => {
     server = await ConsulServer.start();
@@ -40,7 +80,14 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     peer = await Peer.start({ kind: 'csharp', cluster: 'dedup', consulUrl: server.url, kinds: ['Hello'], flags });
     await peer.ready;
     const provider = consul({ url: server.url });
-    cluster = new Cluster({ dialect: 'csharp', cluster: 'dedup', provider, kinds: [plain.kind, once.kind], logger });
+    cluster = new Cluster({
+      dialect: 'csharp',
+      cluster: 'dedup',
+      provider,
+      kinds: [plain.kind, once.kind, steps.kind],
+      store: steps.store,
+      logger,
+    });
     await cluster.join();
     await eventually(async () => (await peer.call<{ members: unknown[] }>('members')).members.length === 2, TIMEOUT);
   });
@@ -58,6 +105,56 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     await eventually(() => logger.lines.some(({ message }) => message === 'dropped a duplicate request'), TIMEOUT);
     assert.equal(once.senders.length, 1);
     for (const sender of [first, once.senders[0] as PID]) cluster.system.root.send(sender, answer);
-    for (const { json } of await Promise.all([toPlain, toOnce])) assert.equal(json.message, 'done');
+    assert.deepEqual(await Promise.all([toPlain, toOnce]), ['done', 'done']);
+  });
+
+  it('is applied once by an actor with stored state, also if the activation ends with a conflict', async () => {
+    steps.between = async (identity, self) => {
+      if (steps.runs.filter((each) => each === identity).length > 1) return;
+      const { cell } = cluster.system.registry.get(self) as ActorProcess;
+      if (identity !== 'conflict') await eventually(() => cell!.mailbox.length > 0, TIMEOUT);
+      if (identity !== 'slow') await steps.overtake(identity);
+    };
+    // The second call shows that the first one was applied once, and that an equal call is not taken for a repetition.
+    const twice = async (identity: string) => [await request(peer, 'Steps', identity), await request(peer, 'Steps', identity)];
+    for (const replies of await Promise.all(['slow', 'conflict', 'slow conflict'].map(twice))) assert.deepEqual(replies, ['12', '1212']);
+  });
+});
+
+describe('a call from Go to an actor with stored state', { skip: skipWithout('go-s') }, () => {
+  const steps = new Steps();
+  let server: ConsulServer;
+  let peer: Peer;
+  let cluster: Cluster;
+
+  before(async () => {
+    server = await ConsulServer.start();
+    cluster = new Cluster({
+      dialect: 'go',
+      cluster: 'steps',
+      provider: consul({ url: server.url }),
+      kinds: [steps.kind],
+      store: steps.store,
+      logger: new MemoryLogger(),
+    });
+    await cluster.join();
+    peer = await Peer.start({ kind: 'go-s', cluster: 'steps', consulUrl: server.url, flags: ['--ttl', '15s'] });
+    await peer.ready;
+    await eventually(() => peer.call('where', { kind: 'Steps', identity: 'first' }), TIMEOUT);
+  });
+  after(async () => {
+    await peer.kill9();
+    await cluster.leave();
+    await server.stop();
+  });
+
+  it('is applied once if the activation ends with a conflict', async () => {
+    steps.between = (identity) => steps.overtake(identity);
+    assert.deepEqual([await request(peer, 'Steps', 'a'), await request(peer, 'Steps', 'a')], ['12', '1212']);
+  });
+
+  it('can have an Idempotency-Key', async () => {
+    steps.between = () => {};
+    for (const _ of [1, 2]) assert.equal(await request(peer, 'Steps', 'b', { key: 'k' }), '12');
   });
 });

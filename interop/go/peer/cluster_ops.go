@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -28,7 +29,7 @@ func (n *node) request(c *command) (any, error) {
 		sent = &cluster.GrainRequest{MethodIndex: c.Method, MessageData: b}
 	}
 	start := time.Now()
-	r, err := n.cluster.Request(c.Identity, c.Kind, sent, n.timeout(c))
+	r, err := n.cluster.Request(c.Identity, c.Kind, sent, n.timeout(c), n.withKey(c.Key))
 	n.failed(err, c.Identity, c.Kind)
 	return answer(r, err, start)
 }
@@ -40,6 +41,20 @@ func (n *node) timeout(c *command) cluster.GrainCallOption {
 		*g = *fresh
 		g.Timeout = c.timeout()
 	}
+}
+
+// withKey returns an option that adds the header Idempotency-Key to all attempts of a call, unless the key is empty.
+func (n *node) withKey(key string) cluster.GrainCallOption {
+	if key == "" {
+		return func(*cluster.GrainCallConfig) {}
+	}
+	withKey := func(next actor.SenderFunc) actor.SenderFunc {
+		return func(ctx actor.SenderContext, target *actor.PID, envelope *actor.MessageEnvelope) {
+			envelope.SetHeader("Idempotency-Key", key)
+			next(ctx, target, envelope)
+		}
+	}
+	return cluster.WithContext(actor.NewRootContext(n.system, nil, withKey))
 }
 
 // nats calls the kind Nats of the gateways with the generated Go client, as a grain of this node would.

@@ -164,7 +164,7 @@ export class ActorCell extends Supervisor implements MessageInvoker, Parent {
     const message = messageOf(messageOrEnvelope);
     // A stopped actor does not need these two messages, so they are not reported as dead letters.
     if (message instanceof PoisonPill || message instanceof ReceiveTimeout) return;
-    this.system.deadLetters.sendUserMessage(this.self, messageOrEnvelope);
+    if (this.actor.onUndelivered?.(messageOrEnvelope) !== true) this.system.deadLetters.sendUserMessage(this.self, messageOrEnvelope);
   }
 
   discardSystemMessage(message: object): void {

@@ -15,6 +15,11 @@ export interface Actor {
    * time as another message, and an error is a failure of the actor.
    */
   onWatched?(ctx: Context): void | Promise<void>;
+  /**
+   * Called for each message that still waits when the actor has stopped. It must not throw. If it returns true, it has passed the message on.
+   * @default the message becomes a dead letter
+   */
+  onUndelivered?(messageOrEnvelope: unknown): boolean;
 }
 
 /** Creates the actor when it is spawned, and again at every restart. */

@@ -1,6 +1,7 @@
 export { ABORT, type ActorPart, addPart, COMMITTED, isCommitted, type PartOwner, partsOf, replyError } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
+export { sendAgain } from './activations/send-again.ts';
 export type { GetResult } from './calls/actor-calls.ts';
 export { CALL_HEADER, type CallId, callIdOf, callIdToPassOn, STREAM_HEADER } from './calls/call-id.ts';
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';

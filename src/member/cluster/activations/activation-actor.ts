@@ -78,6 +78,10 @@ export class ActivationActor implements VirtualActor, PassivationEntry {
     return this.#actor.mayPassivate?.() ?? true;
   }
 
+  onUndelivered(messageOrEnvelope: unknown): boolean {
+    return this.#actor.onUndelivered?.(messageOrEnvelope) ?? false;
+  }
+
   /** Does not call the actor while it stops, because `retain` watches each activation to wait for its end. */
   onWatched(ctx: Context): void | Promise<void> {
     if (!this.#host.isStopping(ctx.self)) return this.#actor.onWatched?.(ctx);

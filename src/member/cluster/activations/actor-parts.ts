@@ -17,6 +17,8 @@ export interface ActorPart {
   receive?(ctx: Context): Promise<void> | undefined;
   /** Called after the actor has handled `Started`, before its next message. */
   started?(): void;
+  /** See `Actor.onUndelivered`. */
+  onUndelivered?(messageOrEnvelope: unknown): boolean;
   /** Called when the activation stops or restarts. The actor still gets `Stopping` and `Stopped`. */
   end?(): void;
 }
@@ -102,6 +104,10 @@ export class ActorWithParts implements VirtualActor {
     return Promise.all(loading).catch((reason: unknown) => {
       throw toGrainError(reason);
     });
+  }
+
+  onUndelivered(messageOrEnvelope: unknown): boolean {
+    return this.#parts.some((part) => part.onUndelivered?.(messageOrEnvelope));
   }
 
   mayPassivate(): boolean {

@@ -6,7 +6,7 @@ export const CALL_HEADER = 'protogate-call';
 /** The header with the stream of a message. `Nats-Msg-Id` is unique only within one stream. */
 export const STREAM_HEADER = 'protogate-stream';
 
-/** What is the same in all attempts of a call, and differs from other calls. */
+/** The id of a call is the same in all its attempts, and differs from the ids of other calls. */
 export interface CallId {
   readonly text: string;
   /** Where it comes from: `Idempotency-Key`, `Nats-Msg-Id`, or the node that has sent the first attempt. */

@@ -12,6 +12,7 @@ import {
   type ReceiverContext,
   Restarting,
   Stopped,
+  Touch,
 } from '../../actor/index.ts';
 import {
   ABORT,
@@ -25,6 +26,7 @@ import {
   type PartOwner,
   partsOf,
   replyError,
+  sendAgain,
 } from '../../cluster/index.ts';
 import { callOf, MAX_KEPT_BYTES, type StoredReply } from './receipts.ts';
 import type { Transaction } from './transaction.ts';
@@ -80,6 +82,14 @@ export class TransactionalPart implements ActorPart {
         if (message instanceof Stopped || message instanceof Restarting) await transactions.close();
       }
     }
+  }
+
+  /** After a conflict, also a call that has only waited here needs its id: it can repeat a call that another activation has applied. */
+  onUndelivered(envelope: unknown): boolean {
+    if (this.transactions.failure?.reason !== 'STATE_CONFLICT') return false;
+    const message = messageOf(envelope);
+    // Other messages concern only this activation, such as the end of a batch of a topic.
+    return !(message instanceof Touch) && this.#serialize(message) !== undefined && sendAgain(this.init, envelope);
   }
 
   #noteRunning(key: string, ended: Promise<void>): void {
@@ -249,7 +259,7 @@ class TransactionContext extends CallContext {
     const { init, transactions } = this.#part;
     const { sender } = this;
     if (sender === undefined) replyError(this, init, error);
-    else if (transactions.mayResend(this.#transaction)) this.inner.send(sender, new DeadLetterResponse(undefined));
-    else this.inner.send(sender, init.cluster.dialect.grain.errorReply(error));
+    else if (!transactions.mayResend(this.#transaction)) this.inner.send(sender, init.cluster.dialect.grain.errorReply(error));
+    else if (!this.#part.onUndelivered(this.messageOrEnvelope)) this.inner.send(sender, new DeadLetterResponse(undefined));
   }
 }
