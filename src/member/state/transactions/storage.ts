@@ -76,10 +76,11 @@ export abstract class Storage<V = unknown> {
       } catch (error) {
         if (!isTooLarge(error)) throw error;
         // Replies must not take the room of the state.
-        const small = receipts.map(({ id, request, until, reply }) => ({
+        const small = receipts.map(({ id, request, until, isUncertain, reply }) => ({
           id,
           request,
           until,
+          isUncertain,
           ...(reply !== undefined && { reply: null }),
         }));
         await this.write(changes, small, true);

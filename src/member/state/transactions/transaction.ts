@@ -25,6 +25,8 @@ export class Transaction {
   released: Change[] = [];
   /** It has released a change, or it was reentrant during a change that could be its own. */
   isWriter = false;
+  /** It has released a change, or it was the only running call during a change. */
+  ownsChange = false;
   /** A change of it is in the store. */
   isApplied = false;
   /** Its result depends on changes that were not stored when it ended. */
@@ -49,7 +51,7 @@ export class Transaction {
     const { id, request, keptMs } = this.call;
     const until = storage.now + keptMs;
     if (isLast && this.reply !== undefined) return { id, request, until, reply: this.reply };
-    if (this.phase === 'reentrant' || this.released.length === 0) return { id, request, until };
+    if (this.phase === 'reentrant' || this.released.length === 0) return { id, request, until, isUncertain: !this.ownsChange || undefined };
     const changes = this.released.filter((change) => change.storage === storage);
     if (changes.length === 0) return undefined;
     const checkpoint = storage.checkpoint(changes[0]!.before);

@@ -58,7 +58,7 @@ export class TransactionalPart implements ActorPart {
     const { transactions } = this;
     const { headers, message, sender } = inner;
     const id = callIdOf(this.init.cluster, headers, sender);
-    const call = id && callOf(id, this.#serialize(message));
+    const call = id && callOf(id, this.#contentOf(message));
     const key = call && call.id + call.request;
     const running = key && this.#running?.get(key);
     if (running) return inner.reenterAfter(running, () => this.intercept(inner, handle));
@@ -116,6 +116,19 @@ export class TransactionalPart implements ActorPart {
     if (serialized === undefined || serialized.data.length > MAX_KEPT_BYTES) return null;
     const { typeName, data, serializerId } = serialized;
     return { typeName, base64: Buffer.from(data).toString('base64'), serializerId: serializerId || undefined, headers: headersOf(reply) };
+  }
+
+  /** A method call counts without its envelope, because Go clients write another one than gateways. */
+  #contentOf(message: unknown): Pick<EncodedMessage, 'typeName' | 'data'> | undefined {
+    const serialized = this.#serialize(message);
+    if (serialized === undefined) return undefined;
+    try {
+      const call = this.init.cluster.dialect.grain.readCall(new EncodedMessage(serialized.typeName, serialized.data), undefined);
+      return call === undefined ? serialized : { typeName: `method ${call.methodIndex}`, data: call.data };
+    } catch {
+      // The actor refuses a malformed call.
+      return serialized;
+    }
   }
 
   /** Undefined for an object that cannot leave this process. */

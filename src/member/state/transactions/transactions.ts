@@ -71,7 +71,7 @@ export class Transactions {
 
   /**
    * Returns undefined at once if the call is new. Otherwise it resolves with the stored reply, or with undefined if the method must run again to
-   * complete the call. Rejects with ALREADY_APPLIED if neither is possible, and with BAD_REQUEST if another call has used the key.
+   * complete the call. Rejects with ALREADY_APPLIED or INTERRUPTED if neither is possible, and with BAD_REQUEST if another call has used the key.
    */
   recall(transaction: Transaction): Promise<StoredReply | undefined> | undefined {
     const { call } = transaction;
@@ -93,6 +93,10 @@ export class Transactions {
     if (reply === null) throw this.#alreadyApplied('its reply was not stored');
     transaction.isApplied = true;
     if (reply !== undefined) return reply;
+    if (known.every(({ isUncertain }) => isUncertain)) {
+      const text = `an earlier attempt of this reentrant call was interrupted, and may have changed ${nameOf(this.#init)}`;
+      throw codedError('INTERRUPTED', `${text}: read the state to see the result`);
+    }
     if (known.some(({ progress }) => progress === undefined)) throw this.#alreadyApplied('it was interrupted before its reply');
     const earlier = await Promise.all(this.storages.map((storage, i) => receipts[i] && storage.restore(receipts[i].progress!.checkpoint)));
     // Reentrant calls would see the earlier state too.
@@ -114,6 +118,7 @@ export class Transactions {
       this.#changes.push(change);
       const reentrant = this.#reentrant;
       for (const each of reentrant) this.#addWriter(each);
+      if (reentrant.length === 1) reentrant[0]!.ownsChange = true;
       if (reentrant.length === 0) this.commitInBackground();
     } else if (replayed === 'new') transaction.held.push(change);
     else if (replayed === 'stored') {
@@ -225,7 +230,9 @@ export class Transactions {
       this.#changes.push(change);
       transaction.released.push(change);
     }
-    this.#addWriter(transaction);
+    transaction.ownsChange = true;
+    // A reentrant method can have made these changes while the exclusive one waited.
+    for (const each of [transaction, ...this.#reentrant]) this.#addWriter(each);
   }
 
   #addWriter(transaction: Transaction): void {
