@@ -1,10 +1,13 @@
-// `npm run chaos [-- SECONDS]`: installs what is missing, then kills, freezes and replaces processes under load (test/chaos).
+// `npm run chaos [-- OPTIONS]` and `npm run chaos:harm [-- SECONDS]`: installs what is missing, then runs test/chaos or test/chaos/harm.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { prepare } from './prepare.mjs';
+import { installCurrentNatsServer, prepare } from './prepare.mjs';
 
+const isHarm = process.argv[2] === '--harm';
+if (isHarm) process.argv.splice(2, 1);
+else process.env.PROTOGATE_NATS_SERVER ||= installCurrentNatsServer();
 await prepare();
 const { compileTemporarily } = await import('./test/compile.mjs');
 const compiled = await compileTemporarily();
 process.env.PROTOGATE_COMPILED = compiled;
-await import(pathToFileURL(join(compiled, 'test/chaos/main.js')).href);
+await import(pathToFileURL(join(compiled, isHarm ? 'test/chaos/harm/main.js' : 'test/chaos/main.js')).href);

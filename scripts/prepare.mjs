@@ -59,6 +59,21 @@ export function startBuildingNats() {
   process.on('exit', () => build.kill());
 }
 
+/** Debian has an old nats-server. This version needs Go 1.26, which older versions of Go download. */
+const CURRENT_NATS_SERVER = 'v2.15.3';
+
+/** Builds a current nats-server, once. Returns its path. @throws Error that says what to install */
+export function installCurrentNatsServer() {
+  const folder = join(root, '.cache/programs', `nats-server-${CURRENT_NATS_SERVER}`);
+  const program = join(folder, 'nats-server');
+  if (isExecutable(program)) return program;
+  note(`building nats-server ${CURRENT_NATS_SERVER}. This can take minutes …`);
+  const args = ['install', '-trimpath', '-ldflags=-s -w', `github.com/nats-io/nats-server/v2@${CURRENT_NATS_SERVER}`];
+  spawnSync(findOnPath('go', '/usr/local/go/bin') ?? 'go', args, { env: { ...process.env, GOBIN: folder }, stdio: 'inherit' });
+  if (isExecutable(program)) return program;
+  throw new Error('nats-server was not built: install Go 1.26 or later, or set PROTOGATE_NATS_SERVER=/path/to/nats-server');
+}
+
 /**
  * Installs what this machine can have. The npm packages and the Go peers take longest, so other processes install them in the meantime.
  * @param options `optimized`: builds the Go peers as for production, for measurements. This takes twice as long

@@ -1,56 +1,68 @@
 import { elapse } from '../elapse.ts';
-import type { LostCall } from './calls.ts';
-import { Member, NO_REPLY, type Part } from './parts.ts';
-import type { System } from './system.ts';
+import { CONSUL_HOST } from '../network.ts';
+import type { Node, System } from './system.ts';
 
-export interface Fault {
-  readonly name: string;
-  /** The process that is hit. */
-  readonly part?: Part;
-  run(): Promise<void>;
-  /** Whether the fault is a reason for the loss of this call. */
-  explains(call: LostCall): boolean;
+/** A gateway is evicted after 10 s without Consul. An outage lasts for some calls after that. */
+const OUTAGE_MS = 14_000;
+
+/** Breaks something, and repairs it again. `gateway` is a random one. */
+type Fault = (system: System, gateway: Node) => Promise<void>;
+
+/** Faults that need no network namespaces. */
+export const PROCESS_FAULTS = {
+  async kill(system, gateway) {
+    await system.processOf(gateway).kill();
+    await system.startGateway(gateway);
+  },
+  /** The others take the actors over. */
+  pause: (system, gateway) => freeze(system, gateway, OUTAGE_MS),
+  /** The gateway stays a member, but C# sends its requests again. */
+  'short-pause': (system, gateway) => freeze(system, gateway, 6000),
+  async join(system) {
+    await system.startGateway(system.spare);
+    await elapse(3000, 'the new gateway hosts actors');
+    await system.processOf(system.spare).stop();
+  },
+  async 'rolling-restart'(system) {
+    for (const gateway of system.gateways) {
+      await system.processOf(gateway).stop();
+      await system.startGateway(gateway);
+    }
+  },
+  async 'kill-leader'(system) {
+    const { server } = await system.leader();
+    await server.kill();
+    await elapse(OUTAGE_MS, 'the other servers elect a leader');
+    await server.restart();
+  },
+} satisfies Record<string, Fault>;
+
+export const PARTITIONS = {
+  'cut-consul': (system, gateway) => cut(system, gateway, [{ host: CONSUL_HOST }]),
+  'cut-members': (system, gateway) => cut(system, gateway, [...system.gateways, ...system.peers]),
+  'cut-nats': (system, gateway) => cut(system, gateway, system.servers),
+  /** The gateway still has its callers and its store. */
+  isolate: (system, gateway) => cut(system, gateway, [{ host: CONSUL_HOST }, ...system.gateways, ...system.peers]),
+  /** One gateway does not learn of a new member, so both host the same actors. */
+  async 'unseen-join'(system, gateway) {
+    await Promise.all([PROCESS_FAULTS.join(system), cut(system, gateway, [{ host: CONSUL_HOST }, system.spare])]);
+  },
+  /** The old leader still has its clients. */
+  'split-nats': async (system) => cut(system, await system.leader(), system.servers),
+} satisfies Record<string, Fault>;
+
+export const FAULTS: Readonly<Record<FaultName, Fault>> = { ...PROCESS_FAULTS, ...PARTITIONS };
+export type FaultName = keyof typeof PROCESS_FAULTS | keyof typeof PARTITIONS;
+
+async function freeze(system: System, gateway: Node, ms: number): Promise<void> {
+  system.processOf(gateway).signal('SIGSTOP');
+  await elapse(ms, 'the gateway is frozen');
+  system.processOf(gateway).signal('SIGCONT');
 }
 
-/** Returns all faults of a system. Each process is killed, replaced and frozen, and each gateway is cut off from a C# and a Go member. */
-export function faultsOf(system: System): readonly Fault[] {
-  return [
-    ...system.parts.flatMap(faultsOfPart),
-    ...system.gateways.flatMap((gateway) =>
-      system.members
-        .filter(({ link }) => link !== undefined)
-        .map((member) => ({
-          name: `cut off ${gateway.name} from ${member.name} for 15 s`,
-          run: () => cut(gateway, member),
-          explains: (call: LostCall) => gateway.explains(call) && member.explains(call),
-        })),
-    ),
-    { name: 'restart Consul', run: () => system.consul.restart(), explains: () => false },
-    { name: 'restart NATS', run: () => system.nats.restart(), explains: ({ reason }) => reason.startsWith(NO_REPLY) },
-  ];
-}
-
-function faultsOfPart(part: Part): readonly Fault[] {
-  const fault = (name: string, run: Fault['run']): Fault => ({ name, part, run, explains: (call) => part.explains(call) });
-  return [
-    fault(`kill ${part.name} and start it again`, () => part.process.kill().then(() => part.start())),
-    {
-      ...fault(`replace ${part.name}`, () => part.leave().then(() => part.start())),
-      // A gateway that leaves loses no calls. C# and Go members lose a few (cluster.md §4.2).
-      explains: (call) => part instanceof Member && part.explains(call),
-    },
-    ...[3, 10, 25].map((seconds) => fault(`freeze ${part.name} for ${seconds} s`, () => freeze(part, seconds))),
-  ];
-}
-
-async function freeze({ process }: Part, seconds: number): Promise<void> {
-  process.signal('SIGSTOP');
-  await elapse(seconds * 1000, 'the process is frozen');
-  process.signal('SIGCONT');
-}
-
-async function cut(gateway: Part, { link }: Member): Promise<void> {
-  await link!.cut(gateway.process.pid);
-  await elapse(15_000, 'the link is cut');
-  link!.heal();
+async function cut(system: System, { host }: Node, others: readonly { readonly host: string }[]): Promise<void> {
+  const hosts = others.map((other) => other.host).filter((other) => other !== host);
+  await system.network!.cut(host, hosts);
+  await elapse(OUTAGE_MS, 'the network is cut');
+  await system.network!.heal();
 }

@@ -1,113 +1,216 @@
-import { connect, headers, type NatsConnection } from 'nats';
-import { ConsulServer, NatsServer } from '../../src/kit/testkit/index.ts';
-import type { Caller, Target } from './calls.ts';
-import { CLUSTERS, type ClusterName, Gateway, Member, NO_REPLY, type Part, TIMEOUT_MS } from './parts.ts';
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { connect, type NatsConnection } from 'nats';
+import { ConsulServer, eventually, freePort, GatewayProcess, type ManagedProcess, NatsServer, Peer } from '../../src/kit/testkit/index.ts';
+import { inCheckout, moduleInCheckout } from '../../src/kit/testkit/programs.ts';
+import { CONSUL_HOST, isInOwnNetwork, type Machine, Network } from '../network.ts';
+import { type Caller, httpCaller, natsCaller, peerCaller, streamCaller } from './callers.ts';
+import { BUCKET, HOMES, type Home, KINDS, STREAM, serviceOf } from './list.ts';
+import { serveProgram } from './program.ts';
 
-/** A C# and a Go cluster, each with a member in TypeScript, and gateways: one only calls, two are members of both clusters. */
-export class System implements Target {
-  readonly consul: ConsulServer;
-  readonly nats: NatsServer;
-  readonly members: readonly Member[];
-  readonly gateways: readonly Gateway[];
-  readonly #client: NatsConnection;
-  readonly #throughNats: Caller = { name: 'NATS', add: (home, identity) => this.#addThroughNats(home, identity) };
-  /**
-   * The process that a fault has hit, until it is a member again. It makes no calls, because C# and Go members that were evicted while they
-   * were frozen still call their own old actors.
-   */
-  hit: Part | undefined;
+export interface SystemOptions {
+  readonly gateways: number;
+  readonly natsServers: number;
+  /** The clusters with a real C# or Go member. It only calls actors. */
+  readonly peers: readonly Home[];
+  /** See without.ts. */
+  readonly without?: string | undefined;
+  /** Gets the logs. */
+  readonly folder: string;
+}
 
-  private constructor(consul: ConsulServer, nats: NatsServer, client: NatsConnection) {
-    this.consul = consul;
-    this.nats = nats;
-    this.#client = client;
-    const servers = { consulUrl: consul.url, natsUrl: nats.url };
-    this.members = [
-      ...['csharp-1', 'csharp-2'].map((name) => new Member(name, 'csharp', 'csharp', consul.url)),
-      ...['go-1', 'go-2'].map((name) => new Member(name, 'go-s', 'go', consul.url)),
-      ...CLUSTERS.map((cluster) => new Member(`typescript-in-${cluster}`, 'protogate', cluster, consul.url)),
+/** The machine of one process. After a restart, the process has the same addresses. */
+export interface Node extends Machine {
+  readonly name: string;
+  readonly ports: Readonly<Record<Home | 'http' | 'routes', number>>;
+}
+
+export const PATIENCE = { timeoutMs: 90_000, everyMs: 250 };
+
+/**
+ * Consul, NATS servers, a C# and a Go cluster, and gateways that host actors in both. Each cluster can call the actors of the other one.
+ * If this process has its own network, each other process gets a machine. Otherwise all use 127.0.0.1, and `network` is undefined.
+ */
+export class System {
+  readonly options: SystemOptions;
+  network: Network | undefined;
+  gateways: readonly Node[] = [];
+  /** A gateway that runs only while a fault needs it. */
+  spare!: Node;
+  servers: readonly (Node & { readonly server: NatsServer; readonly client: NatsConnection })[] = [];
+  peers: readonly (Node & { readonly cluster: Home })[] = [];
+  callers: readonly Caller[] = [];
+  #consul: ConsulServer | undefined;
+  readonly #peers = new Map<Home, Peer>();
+  /** All gateways and peers, also those that have ended. */
+  readonly #processes: { readonly name: string; readonly process: ManagedProcess }[] = [];
+
+  constructor(options: SystemOptions) {
+    this.options = options;
+  }
+
+  /** Call `stop` also if this fails. */
+  async start(): Promise<void> {
+    const { gateways, natsServers, peers } = this.options;
+    if (isInOwnNetwork) this.network = await Network.start();
+    const nodes = (name: string, length: number) => Promise.all(Array.from({ length }, (_, i) => this.#addNode(`${name}-${i + 1}`)));
+    this.gateways = await nodes('gateway', gateways);
+    this.spare = await this.#addNode('gateway-spare');
+    this.peers = await Promise.all(peers.map(async (cluster) => ({ cluster, ...(await this.#addNode(cluster)) })));
+    this.#consul = await ConsulServer.start(this.network && { host: CONSUL_HOST });
+    await Promise.all([this.#startNats(await nodes('nats', natsServers)), ...this.peers.map((peer) => this.#startPeer(peer))]);
+    await Promise.all(this.gateways.map((gateway) => this.startGateway(gateway)));
+    this.callers = [
+      ...this.gateways.map((gateway) => httpCaller(gateway.name, httpAddressOf(gateway))),
+      ...this.servers.flatMap(({ name, client }) => [natsCaller(name, client), streamCaller(name, client)]),
+      ...peers.map((cluster) => peerCaller(cluster, () => this.#peers.get(cluster)!)),
     ];
-    this.gateways = [
-      new Gateway('gateway-client', false, servers),
-      new Gateway('gateway-member-1', true, servers),
-      new Gateway('gateway-member-2', true, servers),
-    ];
+    await this.recovery();
   }
 
-  static async start(): Promise<System> {
-    const [consul, nats] = await Promise.all([ConsulServer.start({ persistent: true }), NatsServer.start()]);
-    const client = await connect({ servers: nats.url, maxReconnectAttempts: -1, reconnectTimeWait: 250 });
-    const system = new System(consul, nats, client);
-    await Promise.all(system.members.map((member) => member.start()));
-    for (const gateway of system.gateways) await gateway.start();
-    return system;
+  async startGateway(gateway: Node): Promise<void> {
+    // Each gateway prefers another server.
+    const urls = this.servers.map(({ server }) => server.url);
+    const url = urls.map((_, i) => urls[(i + this.gateways.indexOf(gateway) + 1) % urls.length]).join(',');
+    const env = { CHAOS_NATS: url, CHAOS_WITHOUT: this.options.without };
+    const started = await GatewayProcess.start(this.#configOf(gateway, url), true, { env, within: gateway.within });
+    this.#processes.push({ name: gateway.name, process: started.process });
+    // `stop` removes the configuration file.
+    void started.process.exited.then(() => started.stop());
   }
 
-  get parts(): readonly Part[] {
-    return [...this.members, ...this.gateways];
+  /** The latest process of a gateway or a peer. */
+  processOf(node: Node): ManagedProcess {
+    return this.#processes.findLast(({ name }) => name === node.name)!.process;
   }
 
-  /** A third of the calls come over NATS. */
-  get callers(): readonly Caller[] {
-    const members = this.members.filter((member) => member !== this.hit);
-    return [...members, ...Array.from({ length: 3 }, () => this.#throughNats)];
+  /** The NATS server that leads the bucket of the actors. */
+  leader(): Promise<System['servers'][number]> {
+    return eventually(async () => {
+      const { cluster } = await this.#jetStream(`STREAM.INFO.KV_${BUCKET}`);
+      return this.servers.find(({ name }) => name === cluster?.leader) ?? false;
+    }, PATIENCE);
   }
 
-  /** Address of the member that hosts a counter, asked at a member of its cluster. */
-  async whereIs(home: ClusterName, identity: string): Promise<string | undefined> {
-    // Members of ours do not block their other lookups while they wait, as Go-S does.
-    return this.members.findLast((member) => member.cluster === home && member !== this.hit)?.whereIs(identity);
+  /** Resolves when the gateways have taken all messages from the stream. */
+  async streamIsEmpty(): Promise<void> {
+    await eventually(async () => {
+      const { num_pending, num_ack_pending } = await this.#jetStream(`CONSUMER.INFO.${STREAM}.gateways`);
+      assert.deepEqual([num_pending, num_ack_pending], [0, 0], 'messages wait in the stream');
+    }, PATIENCE);
   }
 
-  /** Returns one line for each member that does not list exactly the running members, and for each gateway that is not ready. */
-  async problems(): Promise<readonly string[]> {
-    const parts = await Promise.all(this.parts.map(async (part) => ({ name: part.name, ids: await part.ids() })));
-    const lists = this.members.map(async (member) => {
-      const running = parts.map(({ name, ids }) => ({ name, id: ids[member.cluster] })).filter(({ id }) => id !== undefined);
-      const listed = await member.listed();
-      return [
-        ...running.filter(({ id }) => !listed.includes(id!)).map(({ name }) => `${member.name} does not list ${name}`),
-        ...listed.filter((id) => running.every((part) => part.id !== id)).map((id) => `${member.name} still lists ${id}, which has ended`),
-      ];
-    });
-    const readiness = this.gateways.map(async (gateway) => {
-      const problem = await gateway.problem();
-      return problem === undefined ? [] : [`${gateway.name} is not ready: ${problem}`];
-    });
-    // While the client of the test reconnects, its library drops what it publishes.
-    const client = this.#client.rtt().then(() => []);
-    const results = await Promise.allSettled([...lists, ...readiness, client]);
-    return results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [String(result.reason)]));
+  /** Resolves when all gateways are ready, and list exactly the running members. */
+  async recovery(): Promise<void> {
+    await eventually(async () => {
+      // C# and Go members end if they are evicted. A service manager would start them again.
+      for (const peer of this.peers) if (!this.processOf(peer).running) await this.#startPeer(peer);
+      for (const gateway of this.gateways) {
+        assert.ok(this.processOf(gateway).running, `${gateway.name} has ended`);
+        await get(gateway, 'readyz?all');
+        const members = JSON.parse(await get(gateway, 'v1/members')) as readonly unknown[];
+        assert.equal(
+          members.length,
+          HOMES.length * this.gateways.length + this.peers.length,
+          `${gateway.name}: ${JSON.stringify(members)}`,
+        );
+      }
+    }, PATIENCE);
   }
 
-  /** See `Period`. */
-  duplicatesOfCsharp(): readonly string[] {
-    const csharp = this.members.filter(({ name }) => name.startsWith('csharp-'));
-    const text = csharp.flatMap(({ process }) => process.log).join('\n');
-    const found = text.matchAll(/Got duplicate activations of Counter\/(\S+): ([\d.:]+)\/\S+, ([\d.:]+)\//g);
-    const hosts = csharp.map(({ address }) => address);
-    return [...found].flatMap(([, identity, ...places]) => (places.every((place) => hosts.includes(place)) ? identity! : []));
-  }
-
+  /** Ends all processes, and writes their logs. */
   async stop(): Promise<void> {
-    await this.#client.close();
-    await Promise.all(this.gateways.map((gateway) => gateway.leave()));
-    await Promise.all(this.members.map((member) => member.leave()));
-    for (const member of this.members) member.link?.close();
-    await Promise.all([this.consul.stop(), this.nats.stop()]);
+    await Promise.all(this.#processes.map(({ process }) => process.kill()));
+    await Promise.all(this.servers.flatMap(({ server, client }) => [client.close(), server.stop()]));
+    await Promise.all([this.#consul?.stop(), this.network?.stop()]);
+    for (const { name, process } of this.#processes)
+      await writeFile(join(this.options.folder, `${name}.log`), `--- process ${process.pid}\n${process.log.join('\n')}\n`, { flag: 'a' });
   }
 
-  async #addThroughNats(home: ClusterName, identity: string): Promise<number> {
-    const head = headers();
-    head.set('Grain-Membership', home);
-    head.set('Grain-Timeout', `${TIMEOUT_MS}`);
-    // The machine can stall for 2 s, and then the error of the gateway is late.
-    const options = { headers: head, timeout: TIMEOUT_MS * 1.5 };
-    const reply = await this.#client.request(`grain.Counter.${identity}.Increment`, '{"delta":"1"}', options).catch((error: Error) => {
-      throw new Error(`${NO_REPLY}: ${error.message}`);
-    });
-    const code = reply.headers?.get('Grain-Error');
-    if (code) throw new Error(`${code} ${reply.headers?.get('Nats-Service-Error')}`);
-    return Number(reply.json<{ value: string }>().value);
+  async #addNode(name: string): Promise<Node> {
+    const machine = (await this.network?.addMachine()) ?? { host: '127.0.0.1', within: [] };
+    return {
+      name,
+      ports: { csharp: await freePort(), go: await freePort(), http: await freePort(), routes: await freePort() },
+      ...machine,
+    };
   }
+
+  async #startNats(nodes: readonly Node[]): Promise<void> {
+    const routeTo = ({ host, ports }: Node) => `nats://${host}:${ports.routes}`;
+    for (const node of nodes) {
+      const cluster = ['--cluster_name', 'chaos', '--cluster', routeTo(node), '--routes', nodes.map(routeTo).join(',')];
+      const flags = ['--name', node.name, '--log', join(this.options.folder, `${node.name}.log`), ...(nodes.length > 1 ? cluster : [])];
+      const server = await NatsServer.start({ jetStream: true, flags, host: node.host, within: node.within });
+      // Each client stays with its server, also if this server is cut off from the others.
+      const client = await connect({ servers: server.url, maxReconnectAttempts: -1, reconnectTimeWait: 250, ignoreClusterUpdates: true });
+      serveProgram(client);
+      this.servers = [...this.servers, { server, client, ...node }];
+    }
+    const stream = { name: STREAM, subjects: ['appends.>'], num_replicas: nodes.length };
+    await eventually(() => this.#jetStream(`STREAM.CREATE.${STREAM}`, stream), PATIENCE);
+  }
+
+  async #startPeer({ cluster, name, host, within }: System['peers'][number]): Promise<void> {
+    // No fault hits the peers. With a long TTL, a busy machine does not evict them.
+    const flags = ['--host', host, ...(cluster === 'csharp' ? ['--consul-ttl', '30000'] : ['--ttl', '30s'])];
+    const kind = cluster === 'csharp' ? 'csharp' : 'go-s';
+    const peer = await Peer.start({ kind, cluster, consulUrl: this.#consul!.url, kinds: ['Hello'], flags, within });
+    this.#processes.push({ name, process: peer.process });
+    this.#peers.set(cluster, peer);
+    await peer.ready;
+  }
+
+  #configOf(gateway: Node, url: string): object {
+    const route = { kind: '$1', identity: '$2', method: 'SayHello' };
+    return {
+      memberships: HOMES.map((name) => ({
+        ...{ name, dialect: name, cluster: name, listen: `${gateway.host}:${gateway.ports[name]}` },
+        ...(name === 'csharp' && { lookup: 'partition-identity' }),
+        provider: { consul: { url: this.#consul!.url } },
+      })),
+      nats: { url },
+      http: { listen: httpAddressOf(gateway) },
+      schemas: [inCheckout('proto/demo'), inCheckout('test/chaos/lists.proto')],
+      host: moduleInCheckout('test/chaos/actors.ts'),
+      programs: HOMES.map((home) => ({
+        kind: serviceOf('Program', home),
+        in: home,
+        state: { bucket: BUCKET },
+      })),
+      federation: this.peers.flatMap(({ cluster }) => {
+        const from = cluster === 'go' ? 'csharp' : 'go';
+        return KINDS.map((kind) => ({ kind: serviceOf(kind, from), from, to: [cluster] }));
+      }),
+      // No message becomes a dead letter, so each one must be applied.
+      streams: [{ stream: STREAM, durable: 'gateways', filter: 'appends.*.*', route, maxDeliver: 1000, backoff: ['1s'] }],
+    };
+  }
+
+  /** A request to the JetStream API. */
+  async #jetStream(subject: string, body?: object): Promise<JetStreamReply> {
+    const reply = await this.servers[0]!.client.request(`$JS.API.${subject}`, body ? JSON.stringify(body) : '', { timeout: 2000 });
+    const json = reply.json<JetStreamReply>();
+    assert.equal(json.error, undefined, `${subject}: ${json.error?.description}`);
+    return json;
+  }
+}
+
+interface JetStreamReply {
+  readonly error?: { readonly description: string };
+  readonly cluster?: { readonly leader?: string };
+  readonly num_pending?: number;
+  readonly num_ack_pending?: number;
+}
+
+function httpAddressOf({ host, ports }: Node): string {
+  return `${host}:${ports.http}`;
+}
+
+async function get(gateway: Node, path: string): Promise<string> {
+  const response = await fetch(`http://${httpAddressOf(gateway)}/${path}`, { signal: AbortSignal.timeout(5000) });
+  const text = await response.text();
+  assert.ok(response.ok, `${gateway.name}: ${text}`);
+  return text;
 }

@@ -1,5 +1,5 @@
-import { toError } from '../../src/common/errors.ts';
-import { eventually } from '../../src/kit/testkit/index.ts';
+import { toError } from '../../../src/common/errors.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { CLUSTERS, type ClusterName } from './parts.ts';
 
 /** Counters per cluster that are called at the same time. Each has one call in flight. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { eventually } from '../../src/kit/testkit/index.ts';
+import { eventually } from '../../../src/kit/testkit/index.ts';
 import { Calls } from './calls.ts';
 
 it('the counters show lost state, second activations and lost calls', async () => {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { PACKAGE_FOLDER } from '../../src/common/package.ts';
-import { freePort, GatewayProcess, type ManagedProcess, Peer, type PeerKind } from '../../src/kit/testkit/index.ts';
+import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { freePort, GatewayProcess, type ManagedProcess, Peer, type PeerKind } from '../../../src/kit/testkit/index.ts';
 import type { Caller, LostCall } from './calls.ts';
 import { Link } from './link.ts';
 
