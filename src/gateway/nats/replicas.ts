@@ -35,7 +35,8 @@ export async function createStream(manager: JetStreamManager, config: Partial<St
 /** Describes a stream in a cluster that depends on one server. Undefined for all others, and on a single server. */
 export function replicasProblem({ config, cluster }: StreamInfo): Problem | undefined {
   const { name, num_replicas: replicas } = config;
-  if (replicas >= SAFE_REPLICAS || cluster?.name === undefined) return undefined;
+  // A single leaf node reports its own name as that of a cluster.
+  if (replicas >= SAFE_REPLICAS || cluster?.name === undefined || cluster.name === cluster.leader) return undefined;
   const risk = replicas === 1 ? '1 replica, so its data is lost with one server' : '2 replicas, so it stops if one server fails';
   return withRemedy(`the stream ${name} has ${risk}`, `run \`nats stream edit ${name} --replicas ${SAFE_REPLICAS}\`, with three servers`);
 }

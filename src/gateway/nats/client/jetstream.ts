@@ -4,8 +4,8 @@ import type { Headers, Message } from './message.ts';
 export interface StreamInfo {
   readonly config: StreamConfig;
   readonly created: string;
-  /** Has a name only if the servers form a cluster. */
-  readonly cluster?: { readonly name?: string };
+  /** Has no name on a single server. */
+  readonly cluster?: { readonly name?: string; readonly leader?: string };
   readonly state: {
     readonly messages: number;
     readonly bytes: number;
