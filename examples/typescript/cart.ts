@@ -28,13 +28,13 @@ export class Cart extends CartGrainBase {
       await this.#reminders.cancel(product);
     }
     await OrdersClient.of(this.cluster, this.identity).place({ number: orderNumber, products });
-    await this.#cart.save({ orderNumber: orderNumber + 1, products: {} });
+    this.#cart.set({ orderNumber: orderNumber + 1, products: {} });
   }
 
   async #change(product: string, amount: number) {
     await StockClient.of(this.cluster, product).reserve({ cart: this.identity, amount });
     const { orderNumber, products } = this.#cart.value;
     const { [product]: previous, ...others } = products;
-    await this.#cart.save({ orderNumber, products: amount === 0 ? others : { ...others, [product]: amount } });
+    this.#cart.set({ orderNumber, products: amount === 0 ? others : { ...others, [product]: amount } });
   }
 }

@@ -5,9 +5,9 @@ import type { Order } from './gen/shop_pb.ts';
 export class Orders extends OrdersGrainBase {
   readonly #orders = new EventLog(this, { initial: [] as Order[], apply: (orders, order: Order) => [...orders, order] });
 
-  async place(order: Order) {
+  place(order: Order) {
     const isRepeated = this.#orders.value.some(({ number }) => number === order.number);
-    if (!isRepeated) await this.#orders.append(order);
+    if (!isRepeated) this.#orders.add(order);
   }
 
   list() {

@@ -15,26 +15,26 @@ export class Stock extends StockGrainBase {
     this.#timers.every(60_000, () => this.#refill());
   }
 
-  async reserve({ cart, amount }: Reservation) {
+  reserve({ cart, amount }: Reservation) {
     const { free, reserved } = this.#stock.value;
     const { [cart]: previous = 0, ...others } = reserved;
     const rest = free + previous - amount;
     if (rest < 0) throw new GrainError('SOLD_OUT', `only ${free} left of ${this.identity}`);
-    await this.#stock.save({ free: rest, reserved: amount === 0 ? others : { ...others, [cart]: amount } });
+    this.#stock.set({ free: rest, reserved: amount === 0 ? others : { ...others, [cart]: amount } });
   }
 
-  async sell({ cart }: Sale) {
+  sell({ cart }: Sale) {
     const { free, reserved } = this.#stock.value;
     const { [cart]: sold, ...others } = reserved;
-    await this.#stock.save({ free, reserved: others });
+    this.#stock.set({ free, reserved: others });
   }
 
   get() {
     return { free: this.#stock.value.free };
   }
 
-  async #refill() {
+  #refill() {
     const { free, reserved } = this.#stock.value;
-    if (free < 5) await this.#stock.save({ free: free + 10, reserved });
+    if (free < 5) this.#stock.set({ free: free + 10, reserved });
   }
 }

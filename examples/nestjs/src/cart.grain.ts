@@ -14,9 +14,9 @@ export class CartGrain extends CartGrainBase {
     super(init);
   }
 
-  async add({ product, count }: Item) {
+  add({ product, count }: Item) {
     if (count < 1) throw new GrainError('WRONG_COUNT', 'the count must be 1 or more');
-    await this.total.save({ price: this.total.value.price + count * this.prices.priceOf(product) });
+    this.total.set({ price: this.total.value.price + count * this.prices.priceOf(product) });
     return this.total.value;
   }
 }

@@ -26,9 +26,8 @@ it('each time an identity has two activations, this is counted in /metrics and l
     const key = { kind: 'Counter', identity };
     // Simulates a second activation on another member.
     await store.save(key, Buffer.from('{"$bigint":"41"}'), (await store.load(key))!.version);
-    assert.match((await increment(identity)).message ?? '', /^STATE_CONFLICT/);
+    assert.deepEqual(await increment(identity), { value: '42' }, 'the call continues with the stored state');
     assert.equal(await counted(), String(i + 1));
     assert.equal(lines.filter((line) => line.startsWith('multiple activations')).length, i + 1);
   }
-  assert.deepEqual(await increment('Roger'), { value: '42' }, 'the next activation loads the stored state');
 });

@@ -2,16 +2,31 @@ import { type ActorSystem, type Context, EncodedMessage, type PID, Started, Stop
 import { Activations } from '../../../src/member/cluster/activations/activations.ts';
 import { type Cluster, type ClusterInit, type ClusterKind, GrainError, type VirtualActor } from '../../../src/member/cluster/index.ts';
 import { csharp, type Dialect } from '../../../src/member/dialects/index.ts';
-import { MemoryStore, type StateCodec, type StateKey, StoredState, type StoredStateOptions } from '../../../src/member/state/index.ts';
+import { Serialization } from '../../../src/member/remote/serialization.ts';
+import {
+  MemoryStore,
+  type Persistence,
+  type StateCodec,
+  type StateKey,
+  StoredState,
+  type StoredStateOptions,
+  storedValues,
+} from '../../../src/member/state/index.ts';
 
 export const numberCodec: StateCodec<number> = {
   encode: (state) => new TextEncoder().encode(JSON.stringify(state)),
   decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as number,
 };
 
+/** The texts of the state or the events in a key, without the receipts. Undefined if the key does not exist. */
+export async function storedTexts(store: Persistence, key: StateKey): Promise<string[] | undefined> {
+  const stored = await store.load(key);
+  return stored && storedValues(stored.state).map((value) => Buffer.from(value).toString());
+}
+
 export const ROGER: StateKey = { kind: 'Person', identity: 'Roger' };
 
-/** A stored counter. Replies after the state is stored. Messages: `increment`, `get`, `clear`, `twice`, `huge`, `invalid`, `fail`. */
+/** A stored counter. Replies after the state is stored. Messages: `increment`, `set`, `get`, `clear`, `twice`, `huge`, `invalid`, `fail`. */
 export class Counter implements VirtualActor {
   /** All messages, including lifecycle messages. */
   readonly received: unknown[] = [];
@@ -31,6 +46,9 @@ export class Counter implements VirtualActor {
         throw new Error('a defect of the grain');
       case 'increment':
         await count.save(count.value + 1);
+        break;
+      case 'set':
+        count.set(count.value + 1);
         break;
       case 'twice':
         await Promise.all([count.save(count.value + 1), count.save(count.value + 1)]);
@@ -71,7 +89,7 @@ export function activateKind(
   { create }: Pick<ClusterKind, 'create'>,
   { dialect = csharp as Dialect, identity = ROGER.identity, kind = ROGER.kind } = {},
 ): PID {
-  const cluster = { dialect, system } as Partial<Cluster> as Cluster;
+  const cluster = { dialect, system, remote: { serialization: new Serialization() } } as Partial<Cluster> as Cluster;
   const activations = new Activations({
     ...{ system, maxActivations: 1, idleTimeoutMs: 0, onStopped() {}, isMember: () => true },
     kinds: new Map([[kind, { names: kind, create }]]),

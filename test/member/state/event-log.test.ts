@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { CounterClient, CounterGrainBase } from '../../../demo/gen/hello_grain.ts';
 import type { Add } from '../../../demo/gen/hello_pb.ts';
-import { EventLog, GrainError, MemoryStore, NEW, type Persistence, type StateKey } from '../../../src/index.ts';
-import { eventually } from '../../../src/kit/testkit/eventually.ts';
+import { EventLog, GrainError, MemoryStore, NEW, type Persistence, type StateKey, silentLogger } from '../../../src/index.ts';
 import { TestCluster } from '../cluster/test-cluster.ts';
+import { storedTexts } from './counter.ts';
 
 interface Booking {
   readonly amount: bigint;
@@ -22,8 +22,8 @@ class Account extends CounterGrainBase {
     },
   });
 
-  async increment({ delta }: Add) {
-    await this.#account.append({ amount: delta });
+  increment({ delta }: Add) {
+    this.#account.add({ amount: delta });
     return { value: this.#account.value.balance };
   }
   current() {
@@ -34,11 +34,11 @@ class Account extends CounterGrainBase {
   }
 }
 
-const members = new TestCluster({ dialect: 'go', kinds: [Account.kind] });
+const members = new TestCluster({ dialect: 'go', kinds: [Account.kind], logger: silentLogger });
 const joined = members.join();
 after(() => members.close());
 const account = async (identity: string) => CounterClient.of(await joined, identity);
-const eventKey = (identity: string, number: number): StateKey => ({ kind: 'Counter/events', identity: `${identity}/${number}` });
+const eventKey = (identity: string, number: number | string): StateKey => ({ kind: 'Counter/events', identity: `${identity}/${number}` });
 const stop = async (identity: string) => {
   const cluster = await joined;
   await cluster.system.root.stopAsync((await cluster.get(identity, 'Counter')).pid!);
@@ -51,7 +51,7 @@ test('the next activation computes the state from all events', async () => {
   assert.equal((await roger.increment({ delta: 1n })).value, 36n);
   assert.equal((await roger.current()).value, 4n);
   assert.equal((await (await account('Alice')).current()).value, 0n);
-  assert.equal(Buffer.from((await store.load(eventKey('Roger', 2)))!.state).toString(), '{"amount":{"$bigint":"-20"}}');
+  assert.deepEqual(await storedTexts(store, eventKey('Roger', 2)), ['{"amount":{"$bigint":"-20"}}']);
 });
 
 test('an event that cannot be applied is not stored, and the caller gets the error', async () => {
@@ -66,21 +66,45 @@ test('after a conflict, the next activation also has the event of the other one'
   const bob = await account('Bob');
   await bob.increment({ delta: 1n });
   await store.save(eventKey('Bob', 2), Buffer.from('{"amount":{"$bigint":"100"}}'), NEW);
-  await assert.rejects(bob.increment({ delta: 1n }), { reason: 'STATE_CONFLICT' });
   assert.equal((await bob.increment({ delta: 1n })).value, 102n);
 });
 
-test('a second event is refused while the first is being stored', async () => {
+test('events that are appended at the same time are both stored', async () => {
   const gordana = await account('Gordana');
-  await assert.rejects(gordana.reset(), { reason: 'BAD_REQUEST' });
-  await eventually(async () => assert.equal((await gordana.current()).value, 1n));
+  await gordana.reset();
+  await stop('Gordana');
+  assert.equal((await gordana.current()).value, 2n);
 });
 
-test('an activation stops at the first missing event, and at a stored event that cannot be applied', async () => {
+test('a gap is an error, wherever it is and however long it is', async () => {
+  const LENGTH = 21;
+  const whole = await account('whole');
+  for (let i = 0; i < LENGTH; i++) await whole.increment({ delta: 1n });
+  const keys = ['length', ...Array.from({ length: LENGTH }, (_, i) => i + 1)];
+  for (let from = 1; from < LENGTH; from += 3)
+    // Without its end, a log is known to be incomplete only up to the noted length.
+    for (const to of new Set([from, Math.min(from + 9, LENGTH - 1), LENGTH - 1, from <= 16 ? LENGTH : from])) {
+      const identity = `without ${from} to ${to}`;
+      for (const key of keys.filter((each) => !(Number(each) >= from && Number(each) <= to)))
+        await store.save(eventKey(identity, key), (await store.load(eventKey('whole', key)))!.state, NEW);
+      const message = new RegExp(`has a gap: Counter/events/${identity}/${from} was removed`);
+      await assert.rejects((await account(identity)).current(), { reason: 'INTERNAL', message }, identity);
+    }
+});
+
+test('a removed last event is an error if the store knows of it, and a store with a TTL is refused', async (t) => {
+  const usual = store;
+  t.after(() => {
+    store = usual;
+  });
+  store = Object.assign(new MemoryStore(), { wasDeleted: async () => true });
+  await assert.rejects((await account('Carol')).current(), { reason: 'INTERNAL', message: /has a gap/ });
+  store = Object.assign(new MemoryStore(), { ttlMs: 1000 });
+  await assert.rejects((await account('Carl')).current(), { reason: 'CONFIG_INVALID', message: /without `ttlMs`/ });
+});
+
+test('an activation stops at a stored event that cannot be applied', async () => {
   const booking = Buffer.from('{"amount":{"$bigint":"-1"}}');
-  await store.save(eventKey('Carol', 2), booking, NEW);
-  const carol = await account('Carol');
-  assert.equal((await carol.current()).value, 0n);
   await store.save(eventKey('Dave', 1), booking, NEW);
   await assert.rejects((await account('Dave')).current(), { reason: 'INTERNAL', message: /stored event Counter\/events\/Dave\/1/ });
   assert.deepEqual(Buffer.from((await store.load(eventKey('Dave', 1)))!.state), booking);

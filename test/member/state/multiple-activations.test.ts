@@ -8,7 +8,7 @@ import { type DialectName, MultipleActivations } from '../../../src/member/diale
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import type { Persistence } from '../../../src/member/state/index.ts';
 import type { StoreRig } from './compliance.ts';
-import { Counter, numberCodec, readCount } from './counter.ts';
+import { Counter, readCount, storedTexts } from './counter.ts';
 import { rigs } from './rigs.ts';
 
 /** Forwards all calls and records the replaced versions. */
@@ -26,7 +26,7 @@ class RecordingStore implements Persistence {
 
   async save(...[key, state, expected, signal]: Parameters<Persistence['save']>): Promise<string> {
     const version = await this.#store.save(key, state, expected, signal);
-    this.#replaced.push(`${key.identity} ${expected}`);
+    this.#replaced.push(`${key.kind}/${key.identity} ${expected}`);
     return version;
   }
 }
@@ -62,8 +62,8 @@ class IsolatedMember {
         } catch (error) {
           if (!(error instanceof ProtogateError)) throw error;
           const reason = error instanceof GrainError ? error.reason : error.code;
-          if (reason !== 'STATE_CONFLICT') this.unknown++;
-          assert.ok(['STATE_CONFLICT', 'UNREACHABLE', 'SHED'].includes(reason), String(error));
+          this.unknown++;
+          assert.ok(['UNREACHABLE', 'SHED'].includes(reason), String(error));
           return false;
         }
         this.acknowledged++;
@@ -86,7 +86,7 @@ async function split(t: TestContext, open: () => Promise<StoreRig>) {
     await rig.close();
   });
   await Promise.all(members.map(({ cluster }) => cluster.join()));
-  const stored = async (identity: string) => numberCodec.decode((await rig.store.load({ kind: 'Person', identity }))!.state);
+  const stored = async (identity: string) => Number(await storedTexts(rig.store, { kind: 'Person', identity }));
   return { rig, members, replaced, stored };
 }
 
@@ -98,20 +98,12 @@ for (const [name, open] of Object.entries(rigs)) {
       assert.equal(await a.call('Roger', 'increment'), 1);
       assert.equal(await b.call('Roger', 'increment'), 2);
       const before = await a.cluster.get('Roger', 'Person');
-      await assert.rejects(
-        a.call('Roger', 'increment'),
-        (error: unknown) => error instanceof GrainError && error.reason === 'STATE_CONFLICT',
-      );
-      assert.deepEqual([a.detected, b.detected], [1, 0]);
       assert.equal(await a.call('Roger', 'increment'), 3);
+      assert.deepEqual([a.detected, b.detected], [1, 0]);
       const after = await a.cluster.get('Roger', 'Person');
       assert.ok(before.pid !== undefined && after.pid !== undefined && !before.pid.equals(after.pid), 'a new activation');
-      await assert.rejects(
-        b.call('Roger', 'increment'),
-        (error: unknown) => error instanceof GrainError && error.reason === 'STATE_CONFLICT',
-      );
+      assert.equal(await b.call('Roger', 'get'), 3, 'a read detects it too');
       assert.deepEqual([a.detected, b.detected], [1, 1]);
-      assert.equal(await b.call('Roger', 'get'), 3);
     });
 
     test('concurrent calls: exactly one save replaces each version, and every acknowledged increment is stored', async (t) => {

@@ -5,7 +5,7 @@ import { silentLogger } from '../../../src/common/logger.ts';
 import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { NatsServer } from '../../../src/kit/testkit/index.ts';
-import { parseKey, type StateKey } from '../../../src/member/state/index.ts';
+import { parseKey, type StateKey, storedValues } from '../../../src/member/state/index.ts';
 import { openSystem } from '../actor/support.ts';
 import { activate, ask, numberCodec, ROGER } from './counter.ts';
 
@@ -29,14 +29,15 @@ test('a NATS client that watches the bucket gets each version of the state with 
 
   let revision = 0;
   for (const [i, whose] of [ROGER, julia, ROGER, ROGER].entries()) {
-    const count = await ask(system, people[whose === ROGER ? 0 : 1].pid, 'increment');
+    const count = await ask(system, people[whose === ROGER ? 0 : 1].pid, 'set');
     const seen = await next();
     assert.deepEqual(seen.whose, { kind: whose.kind, identity: whose.identity });
-    assert.deepEqual([seen.operation, numberCodec.decode(seen.value)], ['PUT', count]);
+    assert.deepEqual([seen.operation, storedValues(seen.value).map(numberCodec.decode)], ['PUT', [count]]);
+    assert.equal(Buffer.from(seen.value).toString().split('\n').at(-1), String(count), 'the state follows the first line');
     assert.ok(seen.revision > revision, `after change ${i}`);
     revision = seen.revision;
   }
   await ask(system, people[0].pid, 'clear');
-  const { whose, operation } = await next();
-  assert.deepEqual([whose.identity, operation], ['Roger', 'DEL']);
+  const { whose, value } = await next();
+  assert.deepEqual([whose.identity, storedValues(value)], ['Roger', []]);
 });

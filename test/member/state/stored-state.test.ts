@@ -6,7 +6,7 @@ import { ProtogateError } from '../../../src/common/errors.ts';
 import type { EncodedMessage } from '../../../src/member/actor/index.ts';
 import { createWithParts } from '../../../src/member/cluster/activations/actor-parts.ts';
 import { type Cluster, defineGrain, type GrainError } from '../../../src/member/cluster/index.ts';
-import { csharp, go, MultipleActivations } from '../../../src/member/dialects/index.ts';
+import { go, MultipleActivations } from '../../../src/member/dialects/index.ts';
 import {
   EventLog,
   MemoryStore,
@@ -17,7 +17,7 @@ import {
   type VersionedState,
 } from '../../../src/member/state/index.ts';
 import { codeIs, nameOf, openSystem, quiet, until } from '../actor/support.ts';
-import { activate, activateKind, ask, Counter, numberCodec, ROGER, reasonIs } from './counter.ts';
+import { activate, activateKind, ask, Counter, numberCodec, ROGER, reasonIs, storedTexts } from './counter.ts';
 
 const bytes = (state: number) => numberCodec.encode(state);
 
@@ -72,7 +72,7 @@ test('state is loaded by the next activation', async (t) => {
   const second = activate(system, { store });
   assert.equal(await ask(system, second.pid, 'get'), 3);
   assert.equal(await ask(system, second.pid, 'clear'), 0);
-  assert.equal(await store.load(ROGER), undefined);
+  assert.deepEqual(await storedTexts(store, ROGER), []);
   assert.equal(await ask(system, second.pid, 'increment'), 1);
 });
 
@@ -139,7 +139,7 @@ test('a state that cannot be decoded is not overwritten', async (t) => {
   assert.equal(Buffer.from((await store.load(ROGER))!.state).toString(), '{');
 });
 
-test('an activation stops on a conflict, which is logged and retryable for the caller, and overwrites nothing', async (t) => {
+test('an activation stops on a conflict, which is logged, and overwrites nothing; its callers can send their calls again', async (t) => {
   const { system, logger } = openSystem(t);
   const store = new MemoryStore();
   const events: MultipleActivations[] = [];
@@ -152,11 +152,10 @@ test('an activation stops on a conflict, which is logged and retryable for the c
 
   const met = ask(system, older.pid, 'increment', dialect);
   const behind = ask(system, older.pid, 'increment', dialect);
-  await assert.rejects(
-    met,
-    (error: unknown) => reasonIs('STATE_CONFLICT')(error) && (error as GrainError).metadata['retryable'] === 'true',
-  );
-  await assert.rejects(behind, codeIs('DEAD_LETTER'));
+  await Promise.all([
+    assert.rejects(met, { code: 'DEAD_LETTER', outcome: 'unknown' }),
+    assert.rejects(behind, { code: 'DEAD_LETTER', outcome: 'not-applied' }),
+  ]);
   assert.deepEqual(
     events.map(({ kind, identity, stopped, kept }) => [kind, identity, stopped, kept]),
     [['Person', 'Roger', older.pid, undefined]],
@@ -166,18 +165,6 @@ test('an activation stops on a conflict, which is logged and retryable for the c
 
   assert.equal(await ask(system, newer.pid, 'increment', dialect), 3, 'the activation with the stored state continues');
   assert.equal(await ask(system, activate(system, { store }, { dialect }).pid, 'get', dialect), 3);
-});
-
-test('callers in every dialect get a retryable error after a conflict', async (t) => {
-  const { system } = openSystem(t);
-  for (const dialect of [csharp, go]) {
-    const store = new MemoryStore();
-    const older = activate(system, { store }, { dialect });
-    await ask(system, older.pid, 'get', dialect);
-    await ask(system, activate(system, { store }, { dialect }).pid, 'increment', dialect);
-    const expected = { reason: 'STATE_CONFLICT', retryable: true, message: /changed it; check the state before you repeat the call$/ };
-    await assert.rejects(ask(system, older.pid, 'increment', dialect), expected);
-  }
 });
 
 test('after a save without a reply, the activation ends, and the next activation loads the stored state', async (t) => {
@@ -203,12 +190,7 @@ test('the state stays unchanged when the new state cannot be stored', async (t) 
   await assert.rejects(ask(system, pid, 'huge'), reasonIs('TOO_LARGE'));
   await assert.rejects(ask(system, pid, 'invalid'), reasonIs('BAD_REQUEST'));
   assert.equal(await ask(system, pid, 'increment'), 2);
-  // The second of two concurrent changes would undo the first.
-  await assert.rejects(
-    ask(system, pid, 'twice'),
-    (error: unknown) => reasonIs('BAD_REQUEST')(error) && /must not be `reentrant`/.test((error as GrainError).message),
-  );
-  assert.equal(await ask(system, pid, 'increment'), 4);
+  assert.equal(await ask(system, pid, 'twice'), 4, 'the second of two concurrent changes sees the first');
   assert.equal(counters.length, 1);
 });
 
@@ -292,7 +274,7 @@ test('a state that cannot be stored or loaded again changes nothing, and the act
   const number = new StoredState(init(), { store: new MemoryStore(), initial: 0, codec });
   for (const part of [state, log, number]) await part.load(new AbortController().signal);
   for (const [value, message] of [
-    [cyclic, /Roger(\/1)?: state\.me\.me.* contains itself, or has more than 1000 levels/],
+    [cyclic, /Roger: state\.me\.me.* contains itself, or has more than 1000 levels/],
     [failing, /no price/],
   ] as const)
     for (const change of [state.save(value), log.append(value)])
@@ -407,9 +389,6 @@ test('methods of a service can persist state, and their callers get the same err
   assert.deepEqual(await add(5), { typeName: 'google.protobuf.Int32Value', data: new Uint8Array([8, 5]) });
   const stored = await store.load(ROGER);
   await store.save(ROGER, bytes(90), stored!.version);
-  const reply = await add(5);
-  assert.ok('error' in reply);
-  assert.equal(reply.error.reason, 'STATE_CONFLICT');
-  assert.equal(reply.error.metadata['retryable'], 'true');
+  await assert.rejects(add(5), codeIs('DEAD_LETTER'));
   await until(() => system.registry.get(pid) === system.deadLetters, 'it has stopped');
 });

@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ConsulServer, eventually } from '../../../src/kit/testkit/index.ts';
 import { EncodedMessage, type PID } from '../../../src/member/actor/index.ts';
-import { Cluster, GrainError } from '../../../src/member/cluster/index.ts';
-import { MultipleActivations } from '../../../src/member/dialects/index.ts';
+import { Cluster } from '../../../src/member/cluster/index.ts';
 import { consul } from '../../../src/member/providers/consul/index.ts';
 import { ConsulStore } from '../../../src/member/state/index.ts';
 import { ConsulProxy } from '../providers/consul-proxy.ts';
-import { Counter, readCount } from './counter.ts';
+import { Counter, readCount, storedTexts } from './counter.ts';
 
 const NAMES = ['Roger', 'Alice', 'Bob', 'Christian', 'Gordana', ...Array.from({ length: 35 }, (_, i) => `Friend ${i}`)];
 const LIMIT = { timeoutMs: 60_000 };
@@ -17,7 +16,6 @@ interface Node {
   readonly cluster: Cluster;
   /** The proxy between this member and Consul. */
   readonly proxy: ConsulProxy;
-  readonly detected: string[];
 }
 
 describe('virtual actors with state, in a cluster of TypeScript members', () => {
@@ -36,8 +34,7 @@ describe('virtual actors with state, in a cluster of TypeScript members', () => 
       provider: consul({ url: proxy.url, ttlMs: 5000, requestTimeoutMs: 2000 }),
       kinds: [{ names: 'Person', create: (init) => new Counter(init, { store }) }],
     });
-    const node: Node = { cluster, proxy, detected: [] };
-    cluster.system.eventStream.subscribe(MultipleActivations, ({ identity }) => node.detected.push(identity));
+    const node: Node = { cluster, proxy };
     nodes.push(node);
     await cluster.join();
     await eventually(() => nodes.every((other) => other.cluster.members.length === nodes.length), LIMIT);
@@ -102,40 +99,21 @@ describe('virtual actors with state, in a cluster of TypeScript members', () => 
     for (const [i, name] of NAMES.entries()) assert.equal(await increment(nodes[i % 4]!, name), 2);
   });
 
-  it('an isolated member has a second activation for a while, but only one of the two activations can change the state', async (t) => {
-    const home = (await activations(nodes)).get('Roger')!.address;
-    const lost = nodes.find(({ cluster }) => cluster.address === home)!;
+  it('an isolated member stops its actors, and they continue elsewhere with their state', async () => {
+    const old = (await activations(nodes)).get('Roger')!;
+    const lost = nodes.find(({ cluster }) => cluster.address === old.address)!;
     const others = nodes.filter((node) => node !== lost);
     lost.proxy.fault = () => 'cut';
     lost.proxy.cutAll();
     await eventually(() => others.every(({ cluster }) => cluster.members.length === others.length), LIMIT);
-
-    assert.equal(await increment(others[0]!, 'Roger'), 3, 'a second activation, with the same state');
-    const elsewhere = (await others[0]!.cluster.get('Roger', 'Person')).pid;
-    assert.notEqual(elsewhere?.address, home);
-
-    const old = (await lost.cluster.get('Roger', 'Person')).pid;
-    assert.equal(old?.address, home, 'the isolated member still uses its own activation');
-    await assert.rejects(increment(lost, 'Roger'), (error: unknown) => error instanceof GrainError && error.reason === 'STATE_CONFLICT');
-    assert.deepEqual(lost.detected, ['Roger']);
-    await eventually(() => lost.cluster.system.registry.get(old!) === lost.cluster.system.deadLetters);
-
-    // The next activation on this member loads the stored state, so now the activation on the other member gets the conflict.
-    assert.equal(await increment(lost, 'Roger'), 4);
-    const side = others.find(({ cluster }) => cluster.address === elsewhere?.address)!;
-    await assert.rejects(
-      increment(others[0]!, 'Roger'),
-      (error: unknown) => error instanceof GrainError && error.reason === 'STATE_CONFLICT',
-    );
-    assert.deepEqual(side.detected, ['Roger']);
-    assert.equal(await increment(others[0]!, 'Roger'), 5);
-    t.diagnostic(`detected: ${nodes.map(({ detected }) => detected.length).join(', ')}`);
+    await eventually(() => lost.cluster.system.registry.get(old) === lost.cluster.system.deadLetters, LIMIT);
+    assert.equal(await increment(others[0]!, 'Roger'), 3);
+    assert.notEqual((await others[0]!.cluster.get('Roger', 'Person')).pid?.address, old.address);
   });
 
   it('no acknowledged increment is lost', async () => {
     for (const [identity, count] of increments) {
-      const stored = await store.load({ kind: 'Person', identity });
-      assert.equal(Buffer.from(stored!.state).toString(), String(count), identity);
+      assert.deepEqual(await storedTexts(store, { kind: 'Person', identity }), [String(count)], identity);
     }
   });
 });
