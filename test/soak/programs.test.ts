@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { isRetryable, toError } from '../../src/common/errors.ts';
+import { storedValues } from '../../src/index.ts';
 import { eventually, type GatewayProcess, ManagedProcess, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
 import { elapse } from '../elapse.ts';
@@ -145,7 +146,10 @@ it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes
   for (const [identity, replied] of values.entries()) {
     // After a lost state, the counter would reach the same value again.
     assert.equal(new Set(replied).size, replied.length, `no value of ${identity} twice`);
-    assert.ok(Number((await bucket.get(`hello=2ECounter.${identity}`))?.string()) >= Math.max(...replied), `the state of ${identity}`);
+    assert.ok(
+      Number(Buffer.from(storedValues((await bucket.get(`hello=2ECounter.${identity}`))!.value)[0]!).toString()) >= Math.max(...replied),
+      `the state of ${identity}`,
+    );
   }
 
   assert.deepEqual(

@@ -357,6 +357,11 @@ const program = z.strictObject({
       ttl: duration(1000, MAX_TTL_MS)
         .describe('A state is deleted this long after its last change, such as 720h; default: never')
         .exactOptional(),
+      maxStale: duration()
+        .describe(
+          'A reply without a new state can rest on a state that is outdated by this long, such as 1s; default: the bucket confirms each reply',
+        )
+        .exactOptional(),
       replicas: count()
         .refine((value) => value <= 5, { error: 'must be at most 5' })
         .describe('Number of NATS servers that store a new bucket; default: 3, or as many as the servers allow')

@@ -1,16 +1,14 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { excerpt } from '../../common/excerpt.ts';
 import { InFlight } from '../../common/in-flight.ts';
-import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { type Context, EncodedMessage, type Headers, Stopping, Touch } from '../../member/actor/index.ts';
-import { type ClusterInit, callIdToPassOn, type VirtualActor } from '../../member/cluster/index.ts';
-import { MultipleActivations } from '../../member/dialects/index.ts';
+import { type Context, EncodedMessage, type Headers, type PID, Stopping, Touch } from '../../member/actor/index.ts';
+import { type ClusterInit, callIdOf, callIdToPassOn, mayBeRepetition, type VirtualActor } from '../../member/cluster/index.ts';
+import { callOf } from '../../member/state/transactions/receipts.ts';
 import type { CallPath } from '../calls/call-path.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import { Caller } from './caller.ts';
 import { onlyCalls, type Program, type ProgramCall, timedOut } from './program.ts';
-import { ProgramState, type StateStore } from './program-state.ts';
+import { isConflict, ProgramState, type StateStore } from './program-state.ts';
 
 /** The parts that all activations of one program share. */
 export interface ProgramKind {
@@ -32,6 +30,8 @@ interface PendingCall {
   readonly end: (outcome: Outcome) => void;
   /** Fires at the deadline. */
   readonly timer: NodeJS.Timeout;
+  /** Its position in the order of arrival. */
+  readonly number: number;
 }
 
 /**
@@ -42,8 +42,11 @@ export class ProgramActor implements VirtualActor {
   readonly #kind: ProgramKind;
   readonly #init: ClusterInit;
   readonly #state: ProgramState | undefined;
-  /** In the order of arrival. Calls wait only while another one is in flight. */
+  /** In the order of arrival. Calls wait only while there is a current one. */
   #waiting: Set<PendingCall> | undefined;
+  /** The call that the others wait for. Reads that only wait for their confirmation are in flight, but not current. */
+  #current: PendingCall | undefined;
+  #arrived = 0;
   /** A call stays in flight after its deadline, until the program has replied or `Program.timeoutMs` has passed. */
   readonly #inFlight = new InFlight();
   #isStopping = false;
@@ -61,25 +64,23 @@ export class ProgramActor implements VirtualActor {
   receive({ message, sender, headers }: Context): void | Promise<void> {
     if (message instanceof Stopping) return this.#stop();
     // The actor system replies to a Touch.
-    if (message instanceof EncodedMessage || (sender !== undefined && !(message instanceof Touch)))
-      this.#accept(
-        message,
-        new Caller(this.#init, sender, this.#kind.logger),
-        headers,
-        callIdToPassOn(this.#init.cluster, headers, sender),
-      );
+    if (message instanceof EncodedMessage || (sender !== undefined && !(message instanceof Touch))) this.#accept(message, sender, headers);
   }
 
-  #accept(message: unknown, caller: Caller, headers: Headers | undefined, callId: string | undefined): void {
+  #accept(message: unknown, sender: PID | undefined, headers: Headers | undefined): void {
     const { program, path } = this.#kind;
-    const { kind, identity } = this.#init;
+    const { kind, identity, cluster } = this.#init;
+    const caller = new Caller(this.#init, sender, this.#kind.logger);
     let call: ProgramCall;
     void path.run({
       read: () => ({ kind, headers: undefined }),
       admit: (_, observed) => {
         caller.observed = observed;
         if (!(message instanceof EncodedMessage)) throw onlyCalls(kind);
-        call = program.read(message, identity, observed.traced(headers), callId);
+        call = program.read(message, identity, observed.traced(headers), callIdToPassOn(cluster, headers, sender));
+        const id = this.#state && callIdOf(cluster, headers, sender);
+        call.id = id && callOf(id, message);
+        call.mayBeRepetition = call.resend && mayBeRepetition(cluster, headers, sender);
         caller.call = call;
       },
       load: () => ({ target: call, bytes: call.bytes }),
@@ -95,8 +96,9 @@ export class ProgramActor implements VirtualActor {
   /** Resolves when the call neither waits nor is in flight. */
   #enqueue(call: ProgramCall, caller: Caller): Promise<Outcome> {
     return new Promise((end) => {
-      const pending: PendingCall = { call, caller, end, timer: setTimeout(() => this.#expire(pending), call.timeoutMs) };
-      if (this.#kind.isReentrant || this.#inFlight.count === 0) void this.#run(pending);
+      const timer = setTimeout(() => this.#expire(pending), call.timeoutMs);
+      const pending: PendingCall = { call, caller, end, timer, number: this.#arrived++ };
+      if (this.#current === undefined) void this.#run(pending);
       else this.#waiting = (this.#waiting ?? new Set<PendingCall>()).add(pending);
     });
   }
@@ -108,52 +110,47 @@ export class ProgramActor implements VirtualActor {
     if (this.#waiting?.delete(pending)) release(pending, outcome);
   }
 
-  /** Runs a call, and then those that wait. Never rejects. */
-  async #run(first: PendingCall): Promise<void> {
+  /** Runs a call, and starts the next one. Never rejects. */
+  async #run(pending: PendingCall): Promise<void> {
     this.#inFlight.begin();
-    for (let pending: PendingCall | undefined = first; pending !== undefined; pending = this.#takeNext()) {
-      let outcome: Outcome;
-      try {
-        outcome = await this.#attempt(pending);
-      } catch (error) {
-        outcome = pending.caller.fail(error);
-      }
-      release(pending, outcome);
+    if (!this.#kind.isReentrant) this.#current = pending;
+    const { call, caller } = pending;
+    const { copies } = call;
+    try {
+      release(pending, await this.#attempt(pending));
+    } catch (error) {
+      // If a later request does not reach the program, its error would hide that an earlier one did.
+      const hidesRequest = copies > 0 && call.copies === copies && error instanceof ProtogateError;
+      if (isConflict(error) && (call.resend || call.copies === 0)) this.#repeat(pending);
+      else release(pending, caller.fail(hidesRequest ? notRepeated(call, error) : error));
     }
+    if (this.#current === pending || this.#current === undefined) this.#startNext();
     this.#inFlight.end();
   }
 
-  /** Repeats the call once after a conflict, if its caller allows that. */
-  async #attempt(pending: PendingCall): Promise<Outcome> {
-    const { call, caller } = pending;
+  async #attempt({ call, caller }: PendingCall): Promise<Outcome> {
     const { program } = this.#kind;
+    const state = this.#state;
     // If this process was frozen, another gateway may have completed this call, and later ones too.
     const isEvicted = await this.#init.cluster.isEvicted();
     if (caller.expectsReply && (isEvicted || this.#hasSuccessor)) return caller.redirect();
     if (isEvicted) throw new ProtogateError('UNREACHABLE', `the request to ${call.subject} was not sent: the gateway was evicted`);
-    try {
-      return caller.reply(await (this.#state === undefined ? program.call(call) : program.callWithState(call, this.#state)));
-    } catch (error) {
-      if (!(error instanceof ProtogateError) || error.code !== 'STATE_CONFLICT') throw error;
-      this.#reportConflict();
-      if (call.attempts > 1 || !call.resend) throw error;
-      // If the second request does not reach the program, its error would hide that the first one did.
-      return this.#attempt(pending).catch((next: unknown) => Promise.reject(call.copies > 1 ? next : error));
-    }
+    return caller.reply(await (state === undefined ? program.call(call) : program.callWithState(call, state, () => this.#startNext())));
   }
 
-  #takeNext(): PendingCall | undefined {
+  /** Lets a call wait again, before the calls that have arrived after it. */
+  #repeat(pending: PendingCall): void {
+    this.#waiting = new Set([pending, ...(this.#waiting ?? [])].sort((a, b) => a.number - b.number));
+  }
+
+  #startNext(): void {
     const [next] = this.#waiting ?? [];
+    this.#current = undefined;
     if (next === undefined) this.#waiting = undefined;
-    else this.#waiting?.delete(next);
-    return next;
-  }
-
-  #reportConflict(): void {
-    const { identity, kind, self, cluster } = this.#init;
-    const text = 'another activation or process has changed the state of a program: loading it again';
-    limited(this.#kind.logger, 'program actor', 'conflict')?.warn({ kind, identity: excerpt(identity) }, text);
-    cluster.system.eventStream.publish(new MultipleActivations(identity, kind, self));
+    else {
+      this.#waiting?.delete(next);
+      void this.#run(next);
+    }
   }
 
   /** The next activation of this identity in this process starts after the last call of this one. */
@@ -161,7 +158,7 @@ export class ProgramActor implements VirtualActor {
     this.#isStopping = true;
     if (this.#waiting !== undefined && this.#hasSuccessor) this.#redirectWaiting();
     await this.#inFlight.idle();
-    this.#state?.forget();
+    await this.#state?.close();
   }
 
   /**
@@ -181,6 +178,12 @@ export class ProgramActor implements VirtualActor {
       release(pending, pending.caller.redirect());
     }
   }
+}
+
+function notRepeated(call: ProgramCall, cause: ProtogateError): ProtogateError {
+  if (cause.code === 'TIMEOUT') return cause;
+  const text = `${call.subject} has received the call with an outdated state, and the next attempt has failed with ${cause.code}`;
+  return new ProtogateError('UNREACHABLE', `${text}; an earlier attempt may have been handled`, { cause });
 }
 
 function release({ timer, end }: PendingCall, outcome: Outcome): void {

@@ -3,6 +3,7 @@ import { isNotApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage, type Headers } from '../../member/actor/index.ts';
 import { GrainError, RESEND_HEADER, readMethodCall } from '../../member/cluster/index.ts';
 import type { Dialect } from '../../member/dialects/index.ts';
+import type { Call } from '../../member/state/transactions/receipts.ts';
 import { parseResend } from '../api/call-headers.ts';
 import { timeoutIn } from '../api/call-timeout.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
@@ -19,7 +20,7 @@ import { KindNotDescribed } from '../schemas/schemas.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import { Conversions } from './conversions.ts';
 import { readEnvelope, writeEnvelope } from './envelope.ts';
-import type { ProgramState, Snapshot } from './program-state.ts';
+import type { Exchange, ProgramState } from './program-state.ts';
 import { callHeaders, type HeaderList, requestHeaders } from './request-headers.ts';
 
 /** Maximum total size of the replies that wait for their conversion, or until their state is stored. */
@@ -59,10 +60,14 @@ export interface ProgramCall {
   deadlineMs: number;
   /** Number of requests that were sent for this call. */
   attempts: number;
-  /** Number of these requests that the program may have received. */
+  /** Number of requests that the program may have received. A stored receipt counts as one. */
   copies: number;
   /** See `CallBase.resend`. */
   readonly resend: boolean;
+  /** Undefined without state, or if a repetition cannot be recognized. */
+  id?: Call | undefined;
+  /** Whether another activation may have received this call too. */
+  mayBeRepetition?: boolean;
 }
 
 /** Converts the calls of one entry of `programs` to NATS requests, and the replies back. All activations of the kind share it. */
@@ -133,23 +138,23 @@ export class Program {
     return this.#exchange(call, undefined, (reply) => this.#convert(call, reply, (body) => this.#outputOf(call, body)));
   }
 
-  /** Like `call`, and stores the new state before it resolves. @throws also the errors of `ProgramState` */
-  async callWithState(call: ProgramCall, state: ProgramState): Promise<EncodedMessage> {
-    const snapshot = await state.read();
-    return this.#exchange(call, snapshot, async (reply) => {
-      const { state: next, message } = this.#convert(call, reply, readEnvelope);
-      // Before the state is stored, so that an invalid reply changes nothing.
-      const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
-      if (next === undefined) return output;
-      this.#checkState(next?.length ?? 0);
-      await state.replace(snapshot, next);
-      return output;
-    });
+  /** Like `call`, as a transaction. See `ProgramState.run`. */
+  callWithState(call: ProgramCall, state: ProgramState, startNext: () => void): Promise<EncodedMessage> {
+    const exchange: Exchange = (json, commit) =>
+      this.#exchange(call, json, async (reply) => {
+        const { state: next, message } = this.#convert(call, reply, readEnvelope);
+        // Before the state is stored, so that an invalid reply changes nothing.
+        const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
+        this.#checkState(next?.length ?? 0);
+        await commit(next, output);
+        return output;
+      });
+    return state.run(call, exchange, startNext);
   }
 
   /** Sends one request, and passes the body of its reply to `handle`. */
-  async #exchange<T>(call: ProgramCall, snapshot: Snapshot | undefined, handle: (reply: Uint8Array) => T | Promise<T>): Promise<T> {
-    const reply = await this.#conversions.run(call.argument.length, () => this.#send(call, snapshot));
+  async #exchange<T>(call: ProgramCall, state: Uint8Array | null | undefined, handle: (reply: Uint8Array) => T | Promise<T>): Promise<T> {
+    const reply = await this.#conversions.run(call.argument.length, () => this.#send(call, state));
     const data = this.#dataOf(call, reply);
     // Not SHED, which would mean that the program did not get the request.
     if (!this.#replies.reserve(data.length))
@@ -162,12 +167,12 @@ export class Program {
   }
 
   /** Converts and sends the request before it returns. */
-  #send(call: ProgramCall, snapshot: Snapshot | undefined): Promise<Message> {
+  #send(call: ProgramCall, state: Uint8Array | null | undefined): Promise<Message> {
     const { config, requester } = this.#options;
     const leftMs = call.deadlineMs - performance.now();
     if (leftMs <= 0) throw timedOut(call);
     const message = this.#bodyOf(call);
-    const body = snapshot === undefined ? message : writeEnvelope(snapshot.json, message);
+    const body = state === undefined ? message : writeEnvelope(state, message);
     const permit = this.#requests.acquire(config.kind, call, body.length);
     const headers = requestHeaders(call.headers, leftMs, ++call.attempts);
     // The program can still be working after a short deadline. It must not get the next request of this identity then.
@@ -265,8 +270,10 @@ export function onlyCalls(kind: string): GrainError {
 }
 
 /** The error for a call whose deadline has passed. */
-export function timedOut({ subject, timeoutMs, attempts }: ProgramCall): ProtogateError {
-  if (attempts > 0) return noReply(subject, timeoutMs);
+export function timedOut({ subject, timeoutMs, attempts, copies, mayBeRepetition }: ProgramCall): ProtogateError {
+  if (attempts + copies > 0) return noReply(subject, timeoutMs);
   const reason = 'it waited for earlier calls or for its state';
-  return new ProtogateError('TIMEOUT', `the request to ${subject} was not sent within ${Math.round(timeoutMs)} ms: ${reason}`);
+  const within = `within ${Math.round(timeoutMs)} ms: ${reason}`;
+  if (!mayBeRepetition) return new ProtogateError('TIMEOUT', `the request to ${subject} was not sent ${within}`);
+  return new ProtogateError('TIMEOUT', `the call of ${subject} has no result ${within}; an earlier attempt may have been applied`);
 }

@@ -124,8 +124,8 @@ export class Programs implements KindSource {
     const { state } = entry;
     const states = state && {
       store: () => this.#stores.get(state.bucket)!,
-      onSaveFailed: (bytes: number) => void stores.of(entry.in, name)?.suspect(bytes),
       ttlMs: state.ttl,
+      maxStaleMs: state.maxStale,
       memory: this.#memory,
     };
     if (state && states) stores.add(`bucket/${state.bucket}`, states.store, entry.in, name);

@@ -3,9 +3,13 @@ import { after, before, describe, it } from 'node:test';
 import type { KV } from 'nats';
 import { CounterClient } from '../../../demo/gen/hello_grain.ts';
 import { ByteBudget } from '../../../src/common/byte-budget.ts';
-import { ProgramState } from '../../../src/gateway/programs/program-state.ts';
-import { MemoryStore, type RunningGateway } from '../../../src/index.ts';
+import { deferred } from '../../../src/common/waiting.ts';
+import type { ProgramCall } from '../../../src/gateway/programs/program.ts';
+import { type Exchange, ProgramState } from '../../../src/gateway/programs/program-state.ts';
+import { MemoryStore, type RunningGateway, storedValues } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { EncodedMessage } from '../../../src/member/actor/index.ts';
+import type { ClusterInit } from '../../../src/member/cluster/index.ts';
 import { failing } from '../demo-kinds.ts';
 import { metricsOf } from '../in-process.ts';
 import { Rig } from '../rig.ts';
@@ -42,7 +46,8 @@ describe('the state of a program', () => {
     return { text, result };
   };
   const sent = (state: string) => `{"state":${state},"message":{"delta":"1"}}`;
-  const stored = async (identity: string) => (await bucket.get(`Counter.${identity}`))?.string();
+  const stored = async (identity: string) =>
+    storedValues((await bucket.get(`Counter.${identity}`))!.value).map((value) => Buffer.from(value).toString())[0];
 
   it('is stored with its exact text, and comes with the next request', async () => {
     const state = '{"2": 18446744073709551615, "1": 12.50}';
@@ -63,16 +68,26 @@ describe('the state of a program', () => {
     assert.equal((await exchange('b', { state: 'x'.repeat(40_000) })).result['code'], 'TOO_LARGE');
     assert.equal(await stored('b'), '7');
     assert.equal((await exchange('b', { state: null })).text, sent('7'));
-    assert.equal((await bucket.get('Counter.b'))?.operation, 'DEL');
+    assert.equal(await stored('b'), undefined);
     assert.equal((await exchange('b', { state: 1 })).text, sent('null'));
     assert.equal(await stored('b'), '1');
   });
 
-  it('stays in memory while the actor is active', async () => {
-    await exchange('c', { state: 1 });
-    await bucket.put('Counter.c', '2');
-    assert.equal((await exchange('c', {})).text, sent('1'));
-  });
+  for (const [what, body, headers] of [
+    ['a reply without a state', { message: { value: 1 } }, undefined],
+    ['an error of the program', 'no money', { 'Grain-Error': 'NO_MONEY' }],
+    ['an invalid reply', { message: { value: 'x' } }, undefined],
+  ] as const) {
+    it(`is confirmed before ${what} leaves`, async () => {
+      const identity = what.replaceAll(' ', '-');
+      await exchange(identity, { state: 1 });
+      await bucket.put(`Counter.${identity}`, '2');
+      const call = increment(identity);
+      assert.equal((await program.reply(body, headers)).text, sent('1'));
+      assert.equal((await program.reply({ message: { value: 2 } })).text, sent('2'));
+      assert.deepEqual(await call, { value: '2' });
+    });
+  }
 
   for (const [what, first, next] of [
     ['replaced', 1, 2],
@@ -92,16 +107,68 @@ describe('the state of a program', () => {
     });
   }
 
-  it('gives the caller STATE_CONFLICT after a second conflict, and counts all conflicts', async () => {
-    const call = increment('d');
-    for (const other of ['10', '20']) {
+  it('repeats a call after each conflict, before the calls that wait, and counts all conflicts', async () => {
+    const client = CounterClient.of(await rig.join('a', CLIENT), 'd');
+    await Promise.all([client.current(), program.reply()]);
+    const calls = [1n, 2n].map((delta) => client.increment({ delta }));
+    for (const other of ['10', '20', '30']) {
       const request = await program.next();
       await bucket.put('Counter.d', other);
       request.reply({ state: 1 });
     }
-    const { code, reason, retryable } = await call;
-    assert.deepEqual([code, reason, retryable, await stored('d')], ['GRAIN_FAILED', 'STATE_CONFLICT', true, '20']);
-    assert.match(await metricsOf(gateway), /^protogate_multiple_activations_total{membership="a",kind="Counter"} 6$/m);
+    const last = await program.reply({ state: 31 });
+    assert.deepEqual([last.text, last.headers['Grain-Attempt']], [sent('30'), '4']);
+    assert.equal((await program.reply({ state: 33 })).text, '{"state":31,"message":{"delta":"2"}}');
+    await Promise.all(calls);
+    assert.match(await metricsOf(gateway), /^protogate_multiple_activations_total{membership="a",kind="Counter"} 10$/m);
+  });
+
+  it('is current in the only request of a call with Grain-Resend: false', async () => {
+    await exchange('once', { state: 1 });
+    await bucket.put('Counter.once', '2');
+    const call = increment('once', { 'Grain-Resend': 'false' });
+    const request = await program.next();
+    await bucket.put('Counter.once', '3');
+    request.reply({ state: 4 });
+    const { reason, outcome } = await call;
+    assert.deepEqual([request.text, reason, outcome, await stored('once')], [sent('2'), 'STATE_CONFLICT', 'unknown', '3']);
+  });
+
+  for (const state of [5, null]) {
+    it(`is changed to ${state} once by all attempts of a call, which get the same reply`, async () => {
+      const [identity, copy, key] = [`key-${state}`, `copy-${state}`, { 'Idempotency-Key': 'k' }];
+      await exchange(identity, { state: 1 });
+      await exchange(copy, { state: 1 });
+      const together = [increment(identity, key), increment(identity, key)];
+      await program.reply({ state, message: { value: 5 } });
+      assert.deepEqual(await Promise.all(together), [{ value: '5' }, { value: '5' }]);
+      // For the other identity, another activation has now applied the call.
+      await bucket.put(`Counter.${copy}`, (await bucket.get(`Counter.${identity}`))!.value);
+      const [outdated] = await Promise.all([increment(copy, key), program.reply({ state: 9, message: { value: 9 } })]);
+      assert.deepEqual([outdated, await stored(copy)], [{ value: '5' }, state?.toString()]);
+      await exchange(identity, { state: 6 });
+      assert.deepEqual(await increment(identity, key), { value: '5' });
+      assert.equal((await rig.request(`a.Counter.${identity}.Increment`, { delta: 2 }, key))['code'], 'BAD_REQUEST');
+      assert.deepEqual(program.waiting, []);
+    });
+  }
+
+  it('does not say "not sent" of a call that can be a repetition', async () => {
+    const first = increment('slow');
+    const request = await program.next();
+    const { message } = await increment('slow', { 'Idempotency-Key': 'k', 'Grain-Timeout': '500ms' });
+    assert.doesNotMatch(String(message), /not sent/);
+    request.reply();
+    await first;
+  });
+
+  it('is not confirmed within maxStale', async () => {
+    const stale = await TestProgram.start(rig, 'stale-program.>');
+    await rig.gateway(config(rig, 'stale', { bucket: 'a', maxStale: '1m' }));
+    await Promise.all([rig.request('stale.Counter.stale.Increment'), stale.reply({ state: 1 })]);
+    await bucket.put('Counter.stale', '2');
+    const [reply] = await Promise.all([rig.request('stale.Counter.stale.Current'), stale.reply({ message: { value: 1 } })]);
+    assert.deepEqual(reply, { value: '1' });
   });
 
   it('is stored if the reply comes after the deadline of the caller, and before the next request', async () => {
@@ -160,6 +227,45 @@ describe('the state of a program', () => {
     await call;
   });
 
+  /** A state without a program. `call` stores `next`, and resolves with the state that it has seen. */
+  const direct = async (store: MemoryStore, memory: ByteBudget, identity: string) => {
+    const init = { kind: 'K', identity, cluster: await rig.join('direct', CLIENT) } as ClusterInit;
+    const state = new ProgramState({ store: () => store, ttlMs: undefined, maxStaleMs: undefined, memory }, init);
+    const call = async (next?: string, startNext = () => {}) => {
+      const exchange: Exchange = async (json, commit) => {
+        const output = new EncodedMessage('T', json ?? new Uint8Array());
+        await commit(next === undefined ? undefined : Buffer.from(next), output);
+        return output;
+      };
+      return Buffer.from((await state.run({ resend: true } as ProgramCall, exchange, startNext)).data).toString();
+    };
+    return { state, call };
+  };
+
+  it('stays in memory only up to a total size', async () => {
+    const [store, memory] = [new MemoryStore(), new ByteBudget(10)];
+    const both = [await direct(store, memory, 'a'), await direct(store, memory, 'b')];
+    for (const { call } of both) await call('123456');
+    assert.deepEqual([await both[1]!.call(), memory.used], ['123456', 6]);
+    for (const { state } of both) await state.close();
+    assert.equal(memory.used, 0);
+  });
+
+  it('is confirmed once for all reads that wait', async () => {
+    const held = deferred();
+    let confirmations = 0;
+    const confirm = () => {
+      confirmations++;
+      return held.promise;
+    };
+    const { call } = await direct(Object.assign(new MemoryStore(), { confirm }), new ByteBudget(10), 'a');
+    const reads: Promise<string>[] = [];
+    for (let i = 0; i < 10; i++) await new Promise<void>((startNext) => reads.push(call(undefined, startNext)));
+    held.resolve();
+    await Promise.all(reads);
+    assert.equal(confirmations, 2);
+  });
+
   it('survives the end of NATS, and a request stays in flight meanwhile', async () => {
     const client = CounterClient.of(await rig.join('a', CLIENT), 'g', { timeoutMs: 60_000 });
     await Promise.all([client.increment({ delta: 1n }), program.reply({ state: 1 })]);
@@ -186,18 +292,4 @@ it('the caller gets no reply of the program if the state cannot be stored, and N
   assert.equal(code, 'UNREACHABLE');
   assert.match(String(message), /^NATS bucket a did not save the state of Counter\/a/);
   assert.match(String((await rig.request('a.Counter.denied.Current'))['message']), /does not permit .* a-program.denied.Current/);
-});
-
-it('states stay in memory only up to a total size', async () => {
-  const store = new MemoryStore();
-  const memory = new ByteBudget(10);
-  const [first, second] = ['a', 'b'].map(
-    (identity) => new ProgramState({ store: () => store, onSaveFailed() {}, ttlMs: undefined, memory }, { kind: 'K', identity }),
-  );
-  for (const state of [first!, second!]) await state.replace(await state.read(), Buffer.from('123456'));
-  assert.equal(Buffer.from((await second!.read()).json!).toString(), '123456');
-  assert.equal(memory.used, 6);
-  first!.forget();
-  second!.forget();
-  assert.equal(memory.used, 0);
 });

@@ -1,4 +1,5 @@
 import type { ActorSystem, Headers, PID } from '../../actor/index.ts';
+import { hasSecretForm } from '../../remote/replies.ts';
 import { processName } from '../../remote/request-origins.ts';
 
 /** The header that names a call which is sent again, or which a proxy passes on. See `withCallId`. */
@@ -36,6 +37,13 @@ export function callIdOf(cluster: CallReceiver, headers: Headers | undefined, se
 export function callIdToPassOn(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): string | undefined {
   const id = callIdOf(cluster, headers, sender);
   return id?.source === 'sender' ? id.text : undefined;
+}
+
+/** False only with proof that this is the first attempt of its call. Only protogate marks its repetitions. */
+export function mayBeRepetition(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): boolean {
+  const source = callIdOf(cluster, headers, sender)?.source ?? 'sender';
+  if (source !== 'sender' || namedIn(headers, sender) !== undefined) return true;
+  return sender !== undefined && sender.id !== cluster.system.registry.requests.id && !hasSecretForm(sender.id);
 }
 
 /** Returns the id of the request that waits at `sender`. It never contains the id of a local sender, which is secret. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { makeRoom } from '../../../common/make-room.ts';
-import type { Clock, Headers } from '../../actor/index.ts';
+import type { Clock, EncodedMessage, Headers } from '../../actor/index.ts';
 import type { CallId, StateKey } from '../../cluster/index.ts';
 
 const MINUTE_MS = 60_000;
@@ -59,6 +59,13 @@ export function callOf({ source, text }: CallId, message: { readonly typeName: s
   const request = message === undefined ? '' : digest(message.typeName, ' ', message.data);
   const isKey = source === 'key';
   return { id: digest(`${source} ${isKey ? '' : request} ${text}`), request: isKey ? request : '', keptMs: KEPT_MS[source] };
+}
+
+/** Returns null if the reply is too large for a receipt. */
+export function storedReplyOf(reply: Pick<EncodedMessage, 'typeName' | 'data' | 'serializerId'>, headers?: Headers): StoredReply | null {
+  const { typeName, data, serializerId } = reply;
+  if (data.length > MAX_KEPT_BYTES) return null;
+  return { typeName, base64: Buffer.from(data).toString('base64'), serializerId: serializerId || undefined, headers };
 }
 
 /** The index of the receipts of one stored part. It keeps no replies in memory: repetitions are rare, and read the store. */

@@ -6,6 +6,8 @@ import { type Snapshot, Storage, type StorageOptions } from './storage.ts';
 /** Each change writes the receipts beside the state again. Above one of these limits, they move to a page. */
 const PAGE_RECEIPTS = 40;
 const PAGE_BYTES = 32 * 1024;
+/** Approximate memory of a receipt without its reply. */
+const RECEIPT_BYTES = 200;
 const MAX_PAGES = 250;
 /** With a longer name, the escaped key of a page could exceed the limit of the stores. */
 const MAX_NAME_BYTES = 300;
@@ -29,6 +31,12 @@ export class StateStorage<S> extends Storage<S> {
   constructor(options: StorageOptions, decode: (bytes: Uint8Array | undefined) => S) {
     super(options);
     this.#decode = decode;
+  }
+
+  /** Approximate memory of the stored state and its receipts. */
+  get heldBytes(): number {
+    const receipts = this.#recent.length + this.#pages.length * PAGE_RECEIPTS;
+    return (this.stored?.bytes?.length ?? 0) + sizeOf(this.#recent) + receipts * RECEIPT_BYTES;
   }
 
   snapshotOf(bytes: Uint8Array | undefined): Snapshot<S> {

@@ -28,7 +28,7 @@ import {
   replyError,
   sendAgain,
 } from '../../cluster/index.ts';
-import { callOf, MAX_KEPT_BYTES, type StoredReply } from './receipts.ts';
+import { callOf, type StoredReply, storedReplyOf } from './receipts.ts';
 import type { Transaction } from './transaction.ts';
 import { Transactions } from './transactions.ts';
 
@@ -113,9 +113,7 @@ export class TransactionalPart implements ActorPart {
   /** Null if it cannot be stored. */
   toStored(reply: unknown): StoredReply | null {
     const serialized = this.#serialize(messageOf(reply));
-    if (serialized === undefined || serialized.data.length > MAX_KEPT_BYTES) return null;
-    const { typeName, data, serializerId } = serialized;
-    return { typeName, base64: Buffer.from(data).toString('base64'), serializerId: serializerId || undefined, headers: headersOf(reply) };
+    return serialized === undefined ? null : storedReplyOf(serialized, headersOf(reply));
   }
 
   /** A method call counts without its envelope, because Go clients write another one than gateways. */

@@ -34,6 +34,7 @@ export class Transactions {
   /** Why this activation ends. */
   failure: GrainError | undefined;
   readonly #init: ClusterInit;
+  readonly #onFailure: ((error: GrainError) => void) | undefined;
   /** The transactions without a result. */
   readonly #pending = new Set<Transaction>();
   #exclusive: Transaction | undefined;
@@ -48,8 +49,10 @@ export class Transactions {
   /** Never rejects. */
   #last: Promise<void> | undefined;
 
-  constructor(init: ClusterInit) {
+  /** @param onFailure for an owner that loads its state again. It replaces the end of the activation, and the report of a conflict */
+  constructor(init: ClusterInit, onFailure?: (error: GrainError) => void) {
     this.#init = init;
+    this.#onFailure = onFailure;
   }
 
   /** Number of transactions without a result. */
@@ -312,11 +315,14 @@ export class Transactions {
   #failed(error: GrainError, hadChanges: boolean, writing: Storage | undefined): GrainError {
     const { cluster, identity, kind, self } = this.#init;
     const isConflict = error.reason === 'STATE_CONFLICT';
-    if (isConflict) reportMultipleActivations(cluster.system, new MultipleActivations(identity, kind, self));
-    else cluster.system.eventStream.publish(new SaveFailed(kind, writing?.lastWriteBytes ?? 0));
+    if (!isConflict) cluster.system.eventStream.publish(new SaveFailed(kind, writing?.lastWriteBytes ?? 0));
     if (!isConflict && !hadChanges) return error;
     this.failure = error;
-    cluster.system.root.stop(self);
+    if (this.#onFailure !== undefined) this.#onFailure(error);
+    else {
+      if (isConflict) reportMultipleActivations(cluster.system, new MultipleActivations(identity, kind, self));
+      cluster.system.root.stop(self);
+    }
     return error;
   }
 
