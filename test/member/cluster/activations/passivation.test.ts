@@ -127,7 +127,7 @@ for (const dialect of ['csharp', 'go'] as const) {
       const kinds = [kindOf('Once', once, { deduplicationWindowMs: 60_000 }), kindOf('Plain', plain)];
       const host = await testCluster.join({ kinds, idleTimeoutMs: IDLE_MS });
       const { pid } = await host.get('a', 'Once');
-      host.system.root.send(pid!, new MessageEnvelope(call, new PID('127.0.0.1:1', '$1', 7)));
+      host.system.root.send(pid!, new MessageEnvelope(call, new PID('127.0.0.1:1', '$1', 7, 'a C# process')));
       await host.pubSub.subscribe('with-subscriber', { identity: 'a', kind: 'Plain' });
       await host.pubSub.publish('without-subscriber', call);
       const topics = () => [...host.system.registry.ids].filter((id) => id.startsWith('prototopic/')).map((id) => id.split(/[/$]/)[1]);
