@@ -1,4 +1,4 @@
-// A short form of `npm run chaos`: two gateways, one NATS server, no peers, and two faults.
+// A short form of `npm run chaos`: two gateways, one NATS server, no peers, and one fault.
 
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
@@ -6,14 +6,14 @@ import { chaos } from './chaos.ts';
 import { skipWithoutGo } from './porcupine.ts';
 import { VARIANTS } from './workload.ts';
 
-it('actors with state are linearizable and apply each call once, while gateways join and are killed', {
+it('actors with state are linearizable and apply each call once, while each of them is active twice', {
   skip: skipWithoutGo(),
 }, async (t) => {
   const lines: string[] = [];
   const hasPassed = await chaos({
-    histories: 2 * VARIANTS,
-    actorsPerRound: VARIANTS,
-    faults: ['join', 'kill'],
+    histories: VARIANTS,
+    actorsPerRound: 3 * VARIANTS,
+    faults: ['split-brain'],
     seed: Number(process.env['TEST_SEED'] ?? Math.floor(Math.random() * 1e6)),
     gateways: 2,
     natsServers: 1,

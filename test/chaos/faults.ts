@@ -23,6 +23,12 @@ export const PROCESS_FAULTS = {
     await elapse(3000, 'the new gateway hosts actors');
     await system.processOf(system.spare).stop();
   },
+  /** The worst case: a gateway has the same store and the same callers as the others, but another Consul. So it activates each actor again. */
+  async 'split-brain'(system) {
+    await system.startGateway(system.spare, true);
+    await elapse(6000, 'each actor is active twice');
+    await system.processOf(system.spare).stop();
+  },
   async 'rolling-restart'(system) {
     for (const gateway of system.gateways) {
       await system.processOf(gateway).stop();

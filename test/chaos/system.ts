@@ -42,6 +42,7 @@ export class System {
   peers: readonly (Node & { readonly cluster: Home })[] = [];
   callers: readonly Caller[] = [];
   #consul: ConsulServer | undefined;
+  #emptyConsul: ConsulServer | undefined;
   readonly #peers = new Map<Home, Peer>();
   /** All gateways and peers, also those that have ended. */
   readonly #processes: { readonly name: string; readonly process: ManagedProcess }[] = [];
@@ -59,6 +60,7 @@ export class System {
     this.spare = await this.#addNode('gateway-spare');
     this.peers = await Promise.all(peers.map(async (cluster) => ({ cluster, ...(await this.#addNode(cluster)) })));
     this.#consul = await ConsulServer.start(this.network && { host: CONSUL_HOST });
+    this.#emptyConsul = await ConsulServer.start(this.network && { host: CONSUL_HOST });
     await Promise.all([this.#startNats(await nodes('nats', natsServers)), ...this.peers.map((peer) => this.#startPeer(peer))]);
     await Promise.all(this.gateways.map((gateway) => this.startGateway(gateway)));
     this.callers = [
@@ -69,12 +71,14 @@ export class System {
     await this.recovery();
   }
 
-  async startGateway(gateway: Node): Promise<void> {
+  /** @param isAlone it uses an empty Consul */
+  async startGateway(gateway: Node, isAlone = false): Promise<void> {
     // Each gateway prefers another server.
     const urls = this.servers.map(({ server }) => server.url);
     const url = urls.map((_, i) => urls[(i + this.gateways.indexOf(gateway) + 1) % urls.length]).join(',');
+    const consul = isAlone ? this.#emptyConsul! : this.#consul!;
     const env = { CHAOS_NATS: url, CHAOS_WITHOUT: this.options.without };
-    const started = await GatewayProcess.start(this.#configOf(gateway, url), true, { env, within: gateway.within });
+    const started = await GatewayProcess.start(this.#configOf(gateway, url, consul), true, { env, within: gateway.within });
     this.#processes.push({ name: gateway.name, process: started.process });
     // `stop` removes the configuration file.
     void started.process.exited.then(() => started.stop());
@@ -123,7 +127,7 @@ export class System {
   async stop(): Promise<void> {
     await Promise.all(this.#processes.map(({ process }) => process.kill()));
     await Promise.all(this.servers.flatMap(({ server, client }) => [client.close(), server.stop()]));
-    await Promise.all([this.#consul?.stop(), this.network?.stop()]);
+    await Promise.all([this.#consul?.stop(), this.#emptyConsul?.stop(), this.network?.stop()]);
     for (const { name, process } of this.#processes)
       await writeFile(join(this.options.folder, `${name}.log`), `--- process ${process.pid}\n${process.log.join('\n')}\n`, { flag: 'a' });
   }
@@ -162,13 +166,13 @@ export class System {
     await peer.ready;
   }
 
-  #configOf(gateway: Node, url: string): object {
+  #configOf(gateway: Node, url: string, consul: ConsulServer): object {
     const route = { kind: '$1', identity: '$2', method: 'SayHello' };
     return {
       memberships: HOMES.map((name) => ({
         ...{ name, dialect: name, cluster: name, listen: `${gateway.host}:${gateway.ports[name]}` },
         ...(name === 'csharp' && { lookup: 'partition-identity' }),
-        provider: { consul: { url: this.#consul!.url } },
+        provider: { consul: { url: consul.url } },
       })),
       nats: { url },
       http: { listen: httpAddressOf(gateway) },
