@@ -5,7 +5,9 @@ import { hasSecretForm } from './replies.ts';
 /** Request ids have 31 bits. */
 const ID_RANGE = 2 ** 31;
 /** A request id must not name two requests within this time, in ms. It is longer than actors remember these ids. */
-const UNIQUE_MS = 5 * 60_000;
+export const UNIQUE_MS = 5 * 60_000;
+/** The beginning of an origin whose request ids can repeat after `UNIQUE_MS`. */
+export const REPEATING = '~';
 const MAX_SENDER_LENGTH = 100;
 
 /** One slot in the table of requests of a C# node. */
@@ -48,7 +50,8 @@ export class RequestOrigins {
     if (address !== this.#address && !senderId.startsWith(`${this.#address}/`)) return undefined;
     // A protogate node has one series of ids, and gives each peer another sender.
     if (hasSecretForm(senderId)) return requestId === 0 ? undefined : this.#process;
-    return (slots === undefined ? undefined : this.#ofSlot(senderId, requestId, slots)) ?? `${this.#process}/${senderId}`;
+    if (slots === undefined) return `${this.#process}/${senderId}`;
+    return REPEATING + (this.#ofSlot(senderId, requestId, slots) ?? `${this.#process}/${senderId}`);
   }
 
   /**

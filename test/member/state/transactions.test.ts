@@ -19,8 +19,10 @@ import {
   Timers,
 } from '../../../src/index.ts';
 import { eventually, ManualClock } from '../../../src/kit/testkit/index.ts';
-import { EncodedMessage, MessageEnvelope, Props, Started } from '../../../src/member/actor/index.ts';
+import { EncodedMessage, MessageEnvelope, type PID, Props, Started } from '../../../src/member/actor/index.ts';
+import { withCallId } from '../../../src/member/cluster/calls/call-id.ts';
 import { csharp } from '../../../src/member/dialects/index.ts';
+import { REPEATING } from '../../../src/member/remote/request-origins.ts';
 import { openSystem, quiet } from '../actor/support.ts';
 import { TestCluster } from '../cluster/test-cluster.ts';
 import { activateKind, ask, numberCodec, ROGER, readCount, storedTexts } from './counter.ts';
@@ -250,12 +252,17 @@ describe('an actor without generated code', () => {
     return {
       store,
       clock,
-      async call(message: string, key?: string) {
+      async call(message: string, key?: string, callId?: string) {
+        if (callId !== undefined) {
+          const send = (sender: PID) => system.root.send(pid, new MessageEnvelope(message, sender, withCallId({}, callId, sender)));
+          return readCount(await system.registry.requests.ask(pid, {}, send), csharp);
+        }
         if (key === undefined) return ask(system, pid, message);
         return readCount(await system.root.requestAsync(pid, message, { headers: { 'Idempotency-Key': key } }), csharp);
       },
-      async restart() {
+      async restart(meanwhile?: () => void) {
         await system.root.stopAsync(pid);
+        meanwhile?.();
         pid = start();
       },
     };
@@ -298,7 +305,7 @@ describe('an actor without generated code', () => {
     });
     for (const message of ['flush', 'fail']) await assert.rejects(call(message), { reason: 'NO' });
     await call('timer');
-    await clock.advance(1);
+    clock.advance(1);
     assert.deepEqual([await call('get'), await storedTexts(store, ROGER)], [1, ['1']]);
   });
 
@@ -322,9 +329,9 @@ describe('an actor without generated code', () => {
     const { store, clock, call, restart } = open(t, (state, message) => message === 'flush' && state.flush(), { maxStaleMs: 1000 });
     await call('get');
     await overtake(store, 7);
-    await clock.advance(999);
+    clock.advance(999);
     assert.deepEqual([await call('get'), store.counts.load], [0, 1]);
-    await clock.advance(1);
+    clock.advance(1);
     await assert.rejects(call('get'), { code: 'DEAD_LETTER' });
     await restart();
     assert.equal(await call('get'), 7);
@@ -368,12 +375,22 @@ describe('an actor without generated code', () => {
     const { store, clock, call, restart } = open(t, (state, message) => (message === 'clear' ? state.reset() : state.set(state.value + 1)));
     for (let i = 1; i <= 100; i++) await call('add', `k${i}`);
     await call('clear');
-    await clock.advance(23 * HOUR_MS);
+    clock.advance(23 * HOUR_MS);
     await restart();
     assert.deepEqual([await call('add', 'k1'), store.keys.size], [1, 3]);
-    await clock.advance(4 * HOUR_MS);
+    clock.advance(4 * HOUR_MS);
     await restart();
     assert.deepEqual([...store.keys], []);
+  });
+
+  test('the request id of a C# node expires also while the actor is not active, because C# uses it again', async (t) => {
+    const { clock, call, restart } = open(t, increment);
+    const ids = [`${REPEATING}C#`, 'protogate'];
+    for (const id of ids) await call('add', undefined, id);
+    await restart();
+    assert.deepEqual([await call('add', undefined, ids[0]), await call('add', undefined, ids[1])], [1, 2]);
+    await restart(() => clock.advance(5 * 60_000));
+    assert.deepEqual([await call('add', undefined, ids[0]), await call('add', undefined, ids[1])], [3, 2]);
   });
 
   test('replies do not take the room of the state, and a call whose reply is not stored is not applied again', async (t) => {

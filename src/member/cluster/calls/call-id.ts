@@ -1,6 +1,6 @@
 import type { ActorSystem, Headers, PID } from '../../actor/index.ts';
 import { hasSecretForm } from '../../remote/replies.ts';
-import { processName } from '../../remote/request-origins.ts';
+import { processName, REPEATING, UNIQUE_MS } from '../../remote/request-origins.ts';
 
 /** The header that names a call which is sent again, or which a proxy passes on. See `withCallId`. */
 export const CALL_HEADER = 'protogate-call';
@@ -12,6 +12,8 @@ export interface CallId {
   readonly text: string;
   /** Where it comes from: `Idempotency-Key`, `Nats-Msg-Id`, or the node that has sent the first attempt. */
   readonly source: 'key' | 'message' | 'sender';
+  /** Set if another call can have this id later: how long it is unique at least, in ms. */
+  readonly uniqueMs?: number;
 }
 
 /** The cluster, or the context of an actor. */
@@ -30,7 +32,8 @@ export function callIdOf(cluster: CallReceiver, headers: Headers | undefined, se
   // The name of a stream has no spaces.
   if (message) return { text: `${headers?.[STREAM_HEADER] ?? ''} ${message}`, source: 'message' };
   const text = namedIn(headers, sender) ?? (sender && attemptIdOf(cluster, sender));
-  return text === undefined ? undefined : { text, source: 'sender' };
+  if (text === undefined) return undefined;
+  return text.startsWith(REPEATING) ? { text, source: 'sender', uniqueMs: UNIQUE_MS } : { text, source: 'sender' };
 }
 
 /** Returns the id that a proxy must pass on as `callId`. Undefined for the other ids, which are in headers that it passes on anyway. */

@@ -21,6 +21,8 @@ export interface Call {
   /** A digest of its message. */
   readonly request: string;
   readonly keptMs: number;
+  /** See `CallId`. */
+  readonly uniqueMs?: number | undefined;
 }
 
 export interface StoredReply {
@@ -31,9 +33,11 @@ export interface StoredReply {
 }
 
 /** Proves that a call has changed the state. It is stored together with the change. */
-export interface Receipt extends Omit<Call, 'keptMs'> {
+export interface Receipt extends Pick<Call, 'id' | 'request'> {
   /** In ms of `Receipts.now`. */
   readonly until: number;
+  /** From this date on, the id can be that of another call. In ms since 1970. A wrong date is better than a wrong reply. */
+  readonly reusedAt?: number | undefined;
   /** Set when the call has ended. Null if it has no reply, or a reply that cannot be stored. */
   readonly reply?: StoredReply | null;
   /** Set for a reentrant call without a reply: the change can also be that of another call. */
@@ -55,10 +59,13 @@ export function digest(...parts: readonly (string | Uint8Array)[]): string {
  * Two messages with one id are two calls, because an actor can forward a sender twice, and publishers reuse ids. Only an `Idempotency-Key` names one
  * call whatever its message is.
  */
-export function callOf({ source, text }: CallId, message: { readonly typeName: string; readonly data: Uint8Array } | undefined): Call {
+export function callOf(
+  { source, text, uniqueMs }: CallId,
+  message: { readonly typeName: string; readonly data: Uint8Array } | undefined,
+): Call {
   const request = message === undefined ? '' : digest(message.typeName, ' ', message.data);
   const isKey = source === 'key';
-  return { id: digest(`${source} ${isKey ? '' : request} ${text}`), request: isKey ? request : '', keptMs: KEPT_MS[source] };
+  return { id: digest(`${source} ${isKey ? '' : request} ${text}`), request: isKey ? request : '', keptMs: KEPT_MS[source], uniqueMs };
 }
 
 /** Returns null if the reply is too large for a receipt. */
@@ -72,7 +79,7 @@ export function storedReplyOf(reply: Pick<EncodedMessage, 'typeName' | 'data' | 
 export class Receipts {
   readonly #clock: Clock;
   /** By id, the oldest first. Most actors have none. */
-  #places: Map<string, { readonly key: StateKey; readonly until: number }> | undefined;
+  #places: Map<string, Pick<Receipt, 'until' | 'reusedAt'> & { readonly key: StateKey }> | undefined;
   #offsetMs: number;
 
   constructor(clock: Clock) {
@@ -89,6 +96,11 @@ export class Receipts {
     return [this.now, this.#clock.dateNow()];
   }
 
+  /** The parts that all receipts of a call have. */
+  issue({ id, request, keptMs, uniqueMs }: Call): Receipt {
+    return { id, request, until: this.now + keptMs, reusedAt: uniqueMs && this.#clock.dateNow() + uniqueMs };
+  }
+
   /** Continues the time of a loaded record. */
   continueFrom([now, date]: RecordTime): void {
     this.#offsetMs = now + Math.max(0, this.#clock.dateNow() - date - MAX_SKEW_MS) - this.#clock.now();
@@ -97,7 +109,8 @@ export class Receipts {
   /** The key of the record that has the receipt. */
   find(id: string): StateKey | undefined {
     const place = this.#places?.get(id);
-    return place !== undefined && place.until > this.now ? place.key : undefined;
+    if (place === undefined || place.until <= this.now) return undefined;
+    return this.#clock.dateNow() < (place.reusedAt ?? Number.POSITIVE_INFINITY) ? place.key : undefined;
   }
 
   add(receipts: readonly Receipt[], key: StateKey): void {
@@ -108,9 +121,9 @@ export class Receipts {
       if (until > now) break;
       this.#places.delete(id);
     }
-    for (const { id, until } of receipts) {
+    for (const { id, until, reusedAt } of receipts) {
       makeRoom(this.#places, MAX_RECEIPTS);
-      this.#places.set(id, { key, until });
+      this.#places.set(id, { key, until, reusedAt });
     }
   }
 }

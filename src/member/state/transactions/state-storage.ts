@@ -54,7 +54,7 @@ export class StateStorage<S> extends Storage<S> {
   }
 
   override async tidy(): Promise<void> {
-    const { now } = this;
+    const { now } = this.receipts;
     const isObsolete = this.#version !== NEW && this.stored?.bytes === undefined && this.#recent.every(({ until }) => until <= now);
     if (isObsolete || this.#pages.some(({ until }) => until <= now)) await this.write([], []);
   }
@@ -81,7 +81,7 @@ export class StateStorage<S> extends Storage<S> {
   }
 
   protected override async write(changes: readonly Snapshot<S>[], added: readonly Receipt[], isTight = false): Promise<void> {
-    const { now } = this;
+    const { now } = this.receipts;
     const { bytes } = changes.at(-1) ?? this.stored!;
     let pages = this.#pages.filter(({ until }) => until > now);
     let older = this.#recent.filter(({ id, until }) => until > now && !added.some((receipt) => receipt.id === id));

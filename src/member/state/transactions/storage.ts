@@ -32,7 +32,7 @@ export abstract class Storage<V = unknown> {
   current: Snapshot<V> | undefined;
   /** See `SaveFailed.bytes`. */
   lastWriteBytes = 0;
-  protected readonly receipts: Receipts;
+  readonly receipts: Receipts;
   readonly #options: StorageOptions;
   /** Until this time, a read needs no confirmation. */
   #freshUntil = Number.NEGATIVE_INFINITY;
@@ -45,11 +45,6 @@ export abstract class Storage<V = unknown> {
 
   get isFresh(): boolean {
     return this.#options.clock.now() < this.#freshUntil;
-  }
-
-  /** See `Receipts.now`. */
-  get now(): number {
-    return this.receipts.now;
   }
 
   hasKeyOf(other: Storage): boolean {
@@ -76,13 +71,7 @@ export abstract class Storage<V = unknown> {
       } catch (error) {
         if (!isTooLarge(error)) throw error;
         // Replies must not take the room of the state.
-        const small = receipts.map(({ id, request, until, isUncertain, reply }) => ({
-          id,
-          request,
-          until,
-          isUncertain,
-          ...(reply !== undefined && { reply: null }),
-        }));
+        const small = receipts.map(({ progress: _, reply, ...rest }) => (reply === undefined ? rest : { reply: null, ...rest }));
         await this.write(changes, small, true);
       }
       this.stored = changes.at(-1) ?? this.stored;

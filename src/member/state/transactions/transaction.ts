@@ -48,14 +48,13 @@ export class Transaction {
    */
   receiptFor(storage: Storage, isLast: boolean): Receipt | undefined {
     if (this.call === undefined) return undefined;
-    const { id, request, keptMs } = this.call;
-    const until = storage.now + keptMs;
-    if (isLast && this.reply !== undefined) return { id, request, until, reply: this.reply };
-    if (this.phase === 'reentrant' || this.released.length === 0) return { id, request, until, isUncertain: !this.ownsChange || undefined };
+    const receipt = storage.receipts.issue(this.call);
+    if (isLast && this.reply !== undefined) return { reply: this.reply, ...receipt };
+    if (this.phase === 'reentrant' || this.released.length === 0) return { isUncertain: !this.ownsChange || undefined, ...receipt };
     const changes = this.released.filter((change) => change.storage === storage);
     if (changes.length === 0) return undefined;
     const checkpoint = storage.checkpoint(changes[0]!.before);
-    if (checkpoint === undefined) return { id, request, until };
-    return { id, request, until, progress: { checkpoint, changes: changes.map(({ after }) => digestOf(after)) } };
+    if (checkpoint === undefined) return receipt;
+    return { progress: { checkpoint, changes: changes.map(({ after }) => digestOf(after)) }, ...receipt };
   }
 }
