@@ -105,7 +105,7 @@ export class ProgramState {
 
   async #load({ resend }: ProgramCall): Promise<Loaded> {
     const cached = this.#cached;
-    // The expiry of a state is no conflict. And a call that cannot be sent again should not fail because of an old change.
+    // The expiry of a state is not a conflict. And a call that cannot be sent again should not fail because of an old change.
     const isUsable = cached && ((resend && performance.now() < cached.expiresMs) || (await isCurrent(cached)));
     if (isUsable && cached === this.#cached) return cached;
     this.#cache(undefined);
