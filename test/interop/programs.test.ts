@@ -88,6 +88,31 @@ for (const kind of GO_PEERS) {
   });
 }
 
+it('a call from C# keeps its id if the activation of a program with state ends', { skip: skipWithout('csharp') }, async (t) => {
+  const rig = await Rig.forTest(t, { jetStream: true });
+  const [csharp, program] = await Promise.all([
+    rig.peer('csharp', 'dotnet', { kinds: ['Hello'], flags: ['--lookup', 'identity'] }),
+    TestProgram.start(rig, 'actor.Counter.>'),
+    rig.gateway({
+      nats: {},
+      memberships: [rig.membership('dotnet', { dialect: 'csharp' })],
+      programs: [{ kind: 'Counter', in: 'dotnet', timeout: '20s', state: { bucket: 'STATE' } }],
+    }),
+  ]);
+  await eventually(async () => (await addressesIn(csharp)).length === 2, { timeoutMs: 60_000 });
+  const member = await rig.join('dotnet', { dialect: 'csharp' });
+  const request = { kind: 'hello.Counter', identity: 'a', type: 'hello.Add', json: { delta: 1 }, timeoutMs: 30_000 };
+  const called = csharp.call<Reply>('request', request, 60_000);
+  const first = await program.next();
+  const found = await member.get('a', 'hello.Counter');
+  assert.equal(found.status, 'OK');
+  member.system.root.stop(found.pid);
+  await (await rig.nats.jetstream().views.kv('STATE', { bindOnly: true })).put('hello=2ECounter.a', '5');
+  first.reply({ state: 1 });
+  const second = await program.reply({ state: 6, message: { value: 6 } });
+  assert.deepEqual([second.headers['protogate-call'], (await called).json], [first.headers['protogate-call']!, { value: '6' }]);
+});
+
 it('a Kotlin node calls a program in its own membership, and one in another cluster', async (t) => {
   const [rig, node] = await Promise.all([Rig.forTest(t), KotlinNode.start({ kinds: {} })]);
   t.after(() => node.kill());

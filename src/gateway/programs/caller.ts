@@ -2,8 +2,8 @@ import { isApiErrorCode, ProtogateError, toError } from '../../common/errors.ts'
 import { excerpt } from '../../common/excerpt.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
-import { DeadLetterResponse, type EncodedMessage, type PID } from '../../member/actor/index.ts';
-import { asRefusal, type ClusterInit, GrainError } from '../../member/cluster/index.ts';
+import { DeadLetterResponse, type EncodedMessage, type Headers, MessageEnvelope, type PID } from '../../member/actor/index.ts';
+import { asRefusal, type ClusterInit, GrainError, sendAgain } from '../../member/cluster/index.ts';
 import { OK } from '../calls/call-path.ts';
 import { errorForMembers } from '../clusters/reply-errors.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
@@ -19,12 +19,14 @@ export class Caller {
   readonly #actor: ClusterInit;
   /** Undefined for fire-and-forget. */
   readonly #sender: PID | undefined;
+  readonly #headers: Headers | undefined;
   readonly #logger: Logger;
   #outcome: Outcome | undefined;
 
-  constructor(actor: ClusterInit, sender: PID | undefined, logger: Logger) {
+  constructor(actor: ClusterInit, sender: PID | undefined, headers: Headers | undefined, logger: Logger) {
     this.#actor = actor;
     this.#sender = sender;
+    this.#headers = headers;
     this.#logger = logger;
   }
 
@@ -60,13 +62,23 @@ export class Caller {
    * letter proves that the call was not applied.
    */
   redirect(): Outcome {
-    return this.#end(new DeadLetterResponse(this.#isDelivered ? undefined : this.#actor.self), { code: 'CANCELLED' });
+    if (this.#outcome !== undefined) return this.#outcome;
+    const reply = this.#sendAgain() ? undefined : new DeadLetterResponse(this.#isDelivered ? undefined : this.#actor.self);
+    return this.#end(reply, { code: 'CANCELLED' });
+  }
+
+  /** Keeps the id of a call from C#, which another activation may have applied. Each attempt of Go has a new id anyway. */
+  #sendAgain(): boolean {
+    if (this.call?.id === undefined || !this.#sender?.requestId) return false;
+    const { methodIndex, method, argument } = this.call;
+    const message = this.#actor.cluster.dialect.grain.encodeCall(methodIndex, method.input, argument);
+    return sendAgain(this.#actor, new MessageEnvelope(message, this.#sender, this.#headers));
   }
 
   #end(reply: unknown, outcome: Outcome): Outcome {
     if (this.#outcome !== undefined) return this.#outcome;
     this.#outcome = outcome;
-    if (this.#sender !== undefined) this.#actor.cluster.system.root.send(this.#sender, reply);
+    if (this.#sender !== undefined && reply !== undefined) this.#actor.cluster.system.root.send(this.#sender, reply);
     this.observed?.end(outcome);
     return outcome;
   }

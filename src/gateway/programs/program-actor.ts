@@ -3,7 +3,7 @@ import { InFlight } from '../../common/in-flight.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, Stopping, Touch } from '../../member/actor/index.ts';
 import { type ClusterInit, callIdOf, callIdToPassOn, mayBeRepetition, type VirtualActor } from '../../member/cluster/index.ts';
-import { callOf } from '../../member/state/transactions/receipts.ts';
+import { callOf, methodContent } from '../../member/state/transactions/receipts.ts';
 import type { CallPath } from '../calls/call-path.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import { Caller } from './caller.ts';
@@ -70,7 +70,7 @@ export class ProgramActor implements VirtualActor {
   #accept(message: unknown, sender: PID | undefined, headers: Headers | undefined): void {
     const { program, path } = this.#kind;
     const { kind, identity, cluster } = this.#init;
-    const caller = new Caller(this.#init, sender, this.#kind.logger);
+    const caller = new Caller(this.#init, sender, headers, this.#kind.logger);
     let call: ProgramCall;
     void path.run({
       read: () => ({ kind, headers: undefined }),
@@ -79,7 +79,7 @@ export class ProgramActor implements VirtualActor {
         if (!(message instanceof EncodedMessage)) throw onlyCalls(kind);
         call = program.read(message, identity, observed.traced(headers), callIdToPassOn(cluster, headers, sender));
         const id = this.#state && callIdOf(cluster, headers, sender);
-        call.id = id && callOf(id, message);
+        call.id = id && callOf(id, methodContent(call.methodIndex, call.argument));
         call.mayBeRepetition = call.resend && mayBeRepetition(cluster, headers, sender);
         caller.call = call;
       },

@@ -49,6 +49,7 @@ export interface ProgramOptions {
 export interface ProgramCall {
   readonly identity: string;
   readonly method: KindMethod;
+  readonly methodIndex: number;
   readonly subject: string;
   readonly headers: HeaderList;
   /** Protobuf. It is converted when the request is sent. */
@@ -107,7 +108,7 @@ export class Program {
   read(message: EncodedMessage, identity: string, ofCaller: Headers | undefined, callId?: string): ProgramCall {
     const { kind, in: membership, contentType } = this.#options.config;
     const timeoutMs = this.#timeoutOf(ofCaller);
-    const { method, data } = this.#readCall(message);
+    const { method, methodIndex, data } = this.#readCall(message);
     const size = data.length + headerBytes(ofCaller);
     this.#checkSize('the request', size);
     const subject = this.#subject.of(identity, method.name);
@@ -121,6 +122,7 @@ export class Program {
     return {
       identity,
       method,
+      methodIndex,
       subject,
       headers,
       argument: Buffer.from(data),
@@ -217,13 +219,13 @@ export class Program {
     throw new ProtogateError('TOO_LARGE', `the state has ${bytes} bytes, ${limit}`);
   }
 
-  #readCall(message: EncodedMessage): { readonly method: KindMethod; readonly data: Uint8Array } {
+  #readCall(message: EncodedMessage): { readonly method: KindMethod; readonly methodIndex: number; readonly data: Uint8Array } {
     const { config, dialect, schemas } = this.#options;
     const service = schemas.current.findService(config.kind);
     if (service === undefined) throw new KindNotDescribed(`no schema defines the kind ${config.kind}: add its .proto file to schemas`);
     const call = readMethodCall(dialect.grain, message, service);
     if (call === undefined) throw onlyCalls(config.kind);
-    return { method: service.methods[call.methodIndex]!, data: call.data };
+    return { method: service.methods[call.methodIndex]!, methodIndex: call.methodIndex, data: call.data };
   }
 
   #bodyOf({ method: { name, input }, argument: data }: ProgramCall): Uint8Array {

@@ -68,6 +68,11 @@ export function callOf(
   return { id: digest(`${source} ${isKey ? '' : request} ${text}`), request: isKey ? request : '', keptMs: KEPT_MS[source], uniqueMs };
 }
 
+/** The message of a method call for `callOf`. It leaves out the envelope, because Go clients write another one than gateways. */
+export function methodContent(methodIndex: number, argument: Uint8Array): Pick<EncodedMessage, 'typeName' | 'data'> {
+  return { typeName: `method ${methodIndex}`, data: argument };
+}
+
 /** Returns null if the reply is too large for a receipt. */
 export function storedReplyOf(reply: Pick<EncodedMessage, 'typeName' | 'data' | 'serializerId'>, headers?: Headers): StoredReply | null {
   const { typeName, data, serializerId } = reply;

@@ -28,7 +28,7 @@ import {
   replyError,
   sendAgain,
 } from '../../cluster/index.ts';
-import { callOf, type StoredReply, storedReplyOf } from './receipts.ts';
+import { callOf, methodContent, type StoredReply, storedReplyOf } from './receipts.ts';
 import type { Transaction } from './transaction.ts';
 import { Transactions } from './transactions.ts';
 
@@ -116,13 +116,12 @@ export class TransactionalPart implements ActorPart {
     return serialized === undefined ? null : storedReplyOf(serialized, headersOf(reply));
   }
 
-  /** A method call counts without its envelope, because Go clients write another one than gateways. */
   #contentOf(message: unknown): Pick<EncodedMessage, 'typeName' | 'data'> | undefined {
     const serialized = this.#serialize(message);
     if (serialized === undefined) return undefined;
     try {
       const call = this.init.cluster.dialect.grain.readCall(new EncodedMessage(serialized.typeName, serialized.data), undefined);
-      return call === undefined ? serialized : { typeName: `method ${call.methodIndex}`, data: call.data };
+      return call === undefined ? serialized : methodContent(call.methodIndex, call.data);
     } catch {
       // The actor refuses a malformed call.
       return serialized;
