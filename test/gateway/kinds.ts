@@ -32,7 +32,9 @@ export function schemasWith(services: readonly string[]): Schemas {
   return { current: { findService } } as unknown as Schemas;
 }
 
+/** A membership without `handover` serves all its kinds itself. */
 export function catalogOf(memberships: readonly unknown[], schemas = schemasWith([])): KindCatalog {
+  for (const each of memberships as { handover?: object }[]) each.handover ??= { has: () => false };
   return new KindCatalog(memberships as Membership[], schemas);
 }
 

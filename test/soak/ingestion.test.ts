@@ -6,7 +6,7 @@ import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts'
 import { elapse } from '../elapse.ts';
 import type { TestConfig } from '../gateway/in-process.ts';
 import { Rig } from '../gateway/rig.ts';
-import { ledgerCodec, openStore } from './ledger.ts';
+import { openStore, readLedger } from './ledger.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
 const MESSAGES = IS_SOAK ? 100_000 : 1500;
@@ -20,12 +20,16 @@ const IN_FLIGHT = 256;
 const TIMEOUT = { timeoutMs: IS_SOAK ? 3_600_000 : 300_000, everyMs: 100 };
 
 describe('a JetStream stream with a route to virtual actors', () => {
-  it(`delivers ${MESSAGES} messages for ${KEYS} keys without loss and in order, while the processes are killed one after the other`, async (context) => {
+  it(`delivers ${MESSAGES} messages for ${KEYS} keys once and in order, while the processes are killed one after the other`, async (context) => {
     const rig = await Rig.forTest(context, { jetStream: true });
     const { server } = rig;
     process.env['LEDGER_NATS'] = server.url;
     process.env['LEDGER_PAUSE_MS'] = String(PAUSE_MS);
     const { store, connection } = await openStore(server.url);
+    rig.after(() => {
+      store.close();
+      return connection.close();
+    });
     const manager = () => connection.client!.jetstreamManager();
     await (await manager()).streams.add({ name: 'LEDGER', subjects: ['ledger.*'] });
     const publisher = await rig.connect();
@@ -83,25 +87,14 @@ describe('a JetStream stream with a route to virtual actors', () => {
     const tookMs = performance.now() - began;
 
     const ledgers = await Promise.all(
-      Array.from({ length: KEYS }, async (_, key) => {
-        const stored = await eventually(async () => (await store.load({ kind: 'Ledger', identity: String(key) })) ?? false, {
-          timeoutMs: 30_000,
-        });
-        return ledgerCodec.decode(stored.state);
-      }),
+      Array.from({ length: KEYS }, (_, key) => eventually(() => readLedger(store, key), { timeoutMs: 30_000 })),
     );
     const sum = (field: 'repeated' | 'early') => ledgers.reduce((all, ledger) => all + ledger[field], 0);
-    const kills = counts.host + counts.gateway + counts.server;
     context.diagnostic(
-      `${MESSAGES} messages in ${(tookMs / 1000).toFixed(0)} s; killed: ${JSON.stringify(counts)}; ${sum('repeated')} redelivered, ${sum('early')} out of order`,
+      `${MESSAGES} messages in ${(tookMs / 1000).toFixed(0)} s; killed: ${JSON.stringify(counts)}; ${sum('repeated')} repeated, ${sum('early')} out of order`,
     );
     assert.deepEqual(new Set(ledgers.map(({ last }) => last)), new Set([MESSAGES / KEYS]), 'none lost');
     assert.equal(sum('early'), 0, 'each key in order');
-    assert.ok(
-      sum('repeated') <= kills * IN_FLIGHT,
-      `${sum('repeated')} redelivered after ${kills} kills with at most ${IN_FLIGHT} in flight`,
-    );
-    store.close();
-    await connection.close();
+    assert.equal(sum('repeated'), 0, 'none applied twice');
   });
 });

@@ -1,4 +1,5 @@
 import { silentLogger } from '../../src/common/logger.ts';
+import { storedValues } from '../../src/index.ts';
 import { NatsConnection, NatsStore } from '../../src/nats.ts';
 
 export interface Ledger {
@@ -19,4 +20,11 @@ export const ledgerCodec = {
 export async function openStore(url: string): Promise<{ store: NatsStore; connection: NatsConnection }> {
   const connection = new NatsConnection({ url, name: 'ledgers', logger: silentLogger, maxBackoffMs: 500 });
   return { store: await NatsStore.open({ connection, bucket: BUCKET, timeoutMs: 5000 }), connection };
+}
+
+/** Rejects if the actor has stored nothing. */
+export async function readLedger(store: NatsStore, key: number): Promise<Ledger> {
+  const stored = await store.load({ kind: 'Ledger', identity: String(key) });
+  if (stored === undefined) throw new Error(`the ledger ${key} is not stored`);
+  return ledgerCodec.decode(storedValues(stored.state)[0]!);
 }

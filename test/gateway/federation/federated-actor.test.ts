@@ -10,6 +10,12 @@ import { type Context, EncodedMessage, type PID } from '../../../src/member/acto
 import type { ClusterInit } from '../../../src/member/cluster/index.ts';
 import { resolveIn } from '../kinds.ts';
 
+/** The part of an actor system that the actor uses. */
+function systemWith(send: (target: PID, message: EncodedMessage) => void) {
+  const system = { registry: { requests: { id: 'requests' } } };
+  return { ...system, root: { system, send } };
+}
+
 function pathWith(maxBytes: number): CallPath {
   const capacity = new CallCapacity({ maxCalls: 100, maxBytes });
   return new CallPath({
@@ -33,7 +39,7 @@ it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
   const actor = new FederatedActor(kind, {
     identity: 'a',
     self: { id: 'a' },
-    cluster: { system: { root: { send() {} } } },
+    cluster: { system: systemWith(() => {}) },
   } as unknown as ClusterInit);
   const message = new EncodedMessage('Increment', new Uint8Array(1));
   for (let i = 0; i < 20; i++) actor.receive({ message, sender: {} as PID, headers: { 'X-A': 'x'.repeat(1000) } } as unknown as Context);
@@ -69,8 +75,8 @@ it('messages that arrive while the actor is being located do not overtake earlie
     path: pathWith(100_000),
     logger: { warn() {} },
   } as unknown as OfferedKind;
-  const root = { send: (_: PID, { typeName }: EncodedMessage) => void received.push(typeName) };
-  const actor = new FederatedActor(kind, { identity: 'a', cluster: { system: { root } } } as unknown as ClusterInit);
+  const system = systemWith((_, { typeName }) => void received.push(typeName));
+  const actor = new FederatedActor(kind, { identity: 'a', cluster: { system } } as unknown as ClusterInit);
   const send = (name: string) =>
     actor.receive({ message: new EncodedMessage(name, new Uint8Array()), sender: {} as PID } as unknown as Context);
   const names = Array.from({ length: 20 }, (_, i) => `${i}`);

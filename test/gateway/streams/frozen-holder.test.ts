@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { eventually, type GatewayProcess } from '../../../src/kit/testkit/index.ts';
 import { elapse } from '../../elapse.ts';
-import { ledgerCodec, openStore } from '../../soak/ledger.ts';
+import { openStore, readLedger } from '../../soak/ledger.ts';
 import { metricOf } from '../in-process.ts';
 import { Rig } from '../rig.ts';
 
@@ -86,14 +86,11 @@ it('an ordered stream loses no message and keeps its order if the gateway with t
   };
   await eventually(async () => assert.equal(await left(), 0), PATIENT);
 
-  const ledgers = await Promise.all(
-    Array.from({ length: KEYS }, async (_, key) =>
-      ledgerCodec.decode((await store.load({ kind: 'Ledger', identity: String(key) }))!.state),
-    ),
-  );
+  const ledgers = await Promise.all(Array.from({ length: KEYS }, (_, key) => readLedger(store, key)));
   const sum = (field: 'repeated' | 'early') => ledgers.reduce((all, ledger) => all + ledger[field], 0);
   context.diagnostic(`${published} messages; ${sum('repeated')} repeated, ${sum('early')} out of order`);
   assert.equal(sum('early'), 0, 'each key in order');
+  assert.equal(sum('repeated'), 0, 'none applied twice');
   assert.deepEqual(
     ledgers.map(({ last }) => last),
     ledgers.map((_, key) => Math.ceil((published - key) / KEYS)),
