@@ -82,15 +82,11 @@ describe('a C# client without a listener', { skip: skipWithout('csharp') }, () =
     );
     await client.call('watch', { address: victim.address, id: 'victim' });
     await client.call('watch', { address: victim.address, id: 'never-was' });
-    await ask(first.address, 'after the watch');
+    const whyEnded = async (id: string) => (await client.waitFor('terminated', (seen) => (seen['who'] as { id: string }).id === id))['why'];
+    // The peer replies before its probe has sent a Watch message. The reply to the second one proves that the first one has arrived.
+    assert.equal(await whyEnded('never-was'), 'NotFound');
     first.system.root.stop(victim);
-    for (const [id, why] of [
-      ['victim', 'Stopped'],
-      ['never-was', 'NotFound'],
-    ]) {
-      const event = await client.waitFor('terminated', (seen) => (seen['who'] as { id: string }).id === id);
-      assert.equal(event['why'], why);
-    }
+    assert.equal(await whyEnded('victim'), 'Stopped');
     const nobody = { address: first.address, id: 'nobody', type: 'hello.HelloRequest', json: { name: 'x' }, timeoutMs: 20_000 };
     await assert.rejects(client.call('ask', nobody), /dead ?letter/i);
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { Peer, type PeerKind, skipWithout, TestProbe } from '../../src/kit/testkit/index.ts';
+import { eventually, Peer, type PeerKind, skipWithout, TestProbe } from '../../src/kit/testkit/index.ts';
 import { EncodedMessage, PID, Props, Terminated, TerminatedReason } from '../../src/member/actor/index.ts';
 import { csharp } from '../../src/member/dialects/csharp/index.ts';
 import { go } from '../../src/member/dialects/go/index.ts';
@@ -106,7 +106,10 @@ for (const { kind, traits, nameExists, failed, idOf } of peers) {
 
     it('the node gets Terminated when an actor that it spawned here stops', async () => {
       const pid = { address: node.system.address, id: idOf('dora') };
+      const { envelopesReceived } = node.remote.stats;
       await peer.call('watch', pid);
+      // The peer replies before its probe has sent the Watch message.
+      await eventually(() => node.remote.stats.envelopesReceived > envelopesReceived, { timeoutMs: TIMEOUT_MS });
       await callEcho(pid);
       await peer.call('kill', pid);
       const event = await peer.waitFor('terminated', (seen) => (seen['who'] as { id: string }).id === pid.id);
