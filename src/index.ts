@@ -260,6 +260,6 @@ export {
   storedValues,
   type VersionedState,
 } from './member/state/index.ts';
-export { type Reminder, Reminders, type ReminderTime, type ScheduledReminder } from './member/state/reminders.ts';
-export { remindersKind } from './member/state/reminders-kind.ts';
+export { type Reminder, Reminders, type ReminderTime, type ScheduledReminder } from './member/state/reminders/reminders.ts';
+export { remindersKind } from './member/state/reminders/reminders-kind.ts';
 export { decodeMessage, type FrameLimits, type WireForm } from './member/wire/index.ts';

@@ -5,8 +5,8 @@ import { type Actor, type Context, EncodedMessage, Stopped } from '../../src/mem
 import { Cluster, type ClusterInit, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { MemoryStore } from '../../src/member/state/index.ts';
-import { Reminders } from '../../src/member/state/reminders.ts';
-import { remindersKind } from '../../src/member/state/reminders-kind.ts';
+import { Reminders } from '../../src/member/state/reminders/reminders.ts';
+import { remindersKind } from '../../src/member/state/reminders/reminders-kind.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
 import { unexpectedErrorsOf } from './peer-log.ts';
 

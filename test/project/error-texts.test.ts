@@ -35,7 +35,7 @@ const ALLOWED: Readonly<Record<string, readonly [lines: number, reason: string]>
   'src/member/remote/grpc-transport.ts': [1, OF_OTHERS],
   'src/member/remote/identify.ts': [1, OF_OTHERS],
   'src/member/state/consul-store.ts': [1, OF_OTHERS],
-  'src/member/state/reminders.ts': [1, WIRE],
+  'src/member/state/reminders/reminders.ts': [1, WIRE],
 };
 
 function count(source: string): number {

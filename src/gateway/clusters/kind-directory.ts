@@ -1,6 +1,6 @@
 import { addressOf, ClusterTopology } from '../../member/cluster/index.ts';
 import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../member/dialects/index.ts';
-import { REMINDERS_KIND } from '../../member/state/reminders.ts';
+import { REMINDERS_KIND } from '../../member/state/reminders/reminders.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import { homeClusterOf, markedProgram } from './markers.ts';
 

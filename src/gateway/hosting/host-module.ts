@@ -6,7 +6,7 @@ import type { Logger } from '../../common/logger.ts';
 import { orAborted } from '../../common/waiting.ts';
 import { type ClusterKind, kindName, type Persistence } from '../../member/cluster/index.ts';
 import type { DialectName } from '../../member/dialects/index.ts';
-import { REMINDERS_KIND } from '../../member/state/reminders.ts';
+import { REMINDERS_KIND } from '../../member/state/reminders/reminders.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';
 import { ConfigError, type GatewayConfig } from '../config/index.ts';
 

@@ -10,8 +10,8 @@ import { type Cluster, type ClusterInit, type ClusterKind, GrainClient } from '.
 import { fnv1a32 } from '../../../src/member/hashing/fnv1a.ts';
 import { Reminders as Service } from '../../../src/member/state/gen/reminders_pb.ts';
 import { MemoryStore, type Persistence, type StateKey, StoredState } from '../../../src/member/state/index.ts';
-import { GROUPS, REMINDERS_KIND, Reminders, type ReminderTime } from '../../../src/member/state/reminders.ts';
-import { remindersKind } from '../../../src/member/state/reminders-kind.ts';
+import { GROUPS, REMINDERS_KIND, Reminders, type ReminderTime } from '../../../src/member/state/reminders/reminders.ts';
+import { remindersKind } from '../../../src/member/state/reminders/reminders-kind.ts';
 import { MemoryLogger } from '../actor/support.ts';
 
 const SECOND = 1000;

@@ -19,8 +19,8 @@ import {
 } from '../../../src/member/cluster/index.ts';
 import { Reminders as RemindersService, type SetReminderRequestSchema } from '../../../src/member/state/gen/reminders_pb.ts';
 import { MemoryStore, type Persistence } from '../../../src/member/state/index.ts';
-import { GROUPS, REMINDERS_KIND, Reminders, type ReminderTime } from '../../../src/member/state/reminders.ts';
-import { remindersKind } from '../../../src/member/state/reminders-kind.ts';
+import { GROUPS, REMINDERS_KIND, Reminders, type ReminderTime } from '../../../src/member/state/reminders/reminders.ts';
+import { remindersKind } from '../../../src/member/state/reminders/reminders-kind.ts';
 import { ManualClock, MemoryLogger, quiet } from '../actor/support.ts';
 import { reasonIs } from './counter.ts';
 import { memoryRig, natsRig } from './rigs.ts';

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import type { Message, MessageInitShape } from '@bufbuild/protobuf';
 import { EmptySchema } from '@bufbuild/protobuf/wkt';
-import { ProtogateError, toError } from '../../common/errors.ts';
-import { makeRoom } from '../../common/make-room.ts';
-import { type Context, EncodedMessage } from '../actor/index.ts';
+import { ProtogateError, toError } from '../../../common/errors.ts';
+import { makeRoom } from '../../../common/make-room.ts';
+import { type Context, EncodedMessage } from '../../actor/index.ts';
 import {
   type ActorPart,
   addPart,
@@ -15,8 +15,8 @@ import {
   type PartOwner,
   partsOf,
   toGrainError,
-} from '../cluster/index.ts';
-import { fnv1a32 } from '../hashing/fnv1a.ts';
+} from '../../cluster/index.ts';
+import { fnv1a32 } from '../../hashing/fnv1a.ts';
 import {
   type CancelReminderRequestSchema,
   type ListRemindersRequestSchema,
@@ -25,7 +25,7 @@ import {
   type ReminderTickSchema,
   Reminders as Service,
   type SetReminderRequestSchema,
-} from './gen/reminders_pb.ts';
+} from '../gen/reminders_pb.ts';
 
 /** The kind that stores the reminders. NATS and HTTP clients cannot call it. */
 export const REMINDERS_KIND = 'protogate.Reminders';

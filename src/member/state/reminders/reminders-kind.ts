@@ -1,5 +1,5 @@
-import { ProtogateError, toError } from '../../common/errors.ts';
-import type { Context, Timer } from '../actor/index.ts';
+import { ProtogateError, toError } from '../../../common/errors.ts';
+import type { Context, Timer } from '../../actor/index.ts';
 import {
   type ActorPart,
   addPart,
@@ -12,16 +12,16 @@ import {
   type GrainMethods,
   Timers,
   toGrainError,
-} from '../cluster/index.ts';
+} from '../../cluster/index.ts';
 import {
   type CancelReminderRequest,
   type ListRemindersRequest,
   Reminders,
   type ReminderTick,
   type SetReminderRequest,
-} from './gen/reminders_pb.ts';
-import { jsonCodec } from './json-codec.ts';
-import { confirmVersion, type Persistence } from './persistence.ts';
+} from '../gen/reminders_pb.ts';
+import { jsonCodec } from '../json-codec.ts';
+import { confirmVersion, type Persistence } from '../persistence.ts';
 import { GROUPS, MIN_INTERVAL_MS, REMINDERS_KIND } from './reminders.ts';
 import { ReminderSender } from './reminders-sender.ts';
 import {
@@ -38,7 +38,7 @@ import {
   waitingFor,
 } from './reminders-table.ts';
 import { type Format, hasCode, SharedValue } from './reminders-value.ts';
-import { decodeState } from './state-codec.ts';
+import { decodeState } from '../state-codec.ts';
 
 /** Maximum number of reminders of one kind in one group. Many stores have a lower limit, because they limit the size of a state. */
 const MAX_REMINDERS = 10_000;

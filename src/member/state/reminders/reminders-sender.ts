@@ -1,8 +1,8 @@
-import { backoffMs } from '../../common/backoff.ts';
-import { toError } from '../../common/errors.ts';
-import { MAX_DURATION_MS } from '../../common/units.ts';
-import type { Context } from '../actor/index.ts';
-import { type Cluster, GrainError, type Timers } from '../cluster/index.ts';
+import { backoffMs } from '../../../common/backoff.ts';
+import { toError } from '../../../common/errors.ts';
+import { MAX_DURATION_MS } from '../../../common/units.ts';
+import type { Context } from '../../actor/index.ts';
+import { type Cluster, GrainError, type Timers } from '../../cluster/index.ts';
 import { NoRemindersError, newReminderId, remind } from './reminders.ts';
 import { afterTick, isSameTick, replaceTick, type StoredReminder, type Table, waitingFor } from './reminders-table.ts';
 import type { SharedValue } from './reminders-value.ts';

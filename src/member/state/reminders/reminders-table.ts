@@ -1,5 +1,5 @@
-import type { ReminderChange, ReminderTick, SetReminderRequest } from './gen/reminders_pb.ts';
-import { jsonCodec } from './json-codec.ts';
+import type { ReminderChange, ReminderTick, SetReminderRequest } from '../gen/reminders_pb.ts';
+import { jsonCodec } from '../json-codec.ts';
 import { MIN_INTERVAL_MS } from './reminders.ts';
 import type { Format } from './reminders-value.ts';
 
