@@ -1,4 +1,14 @@
-export { ABORT, type ActorPart, addPart, COMMITTED, isCommitted, type PartOwner, partsOf, replyError } from './activations/actor-parts.ts';
+export {
+  ABORT,
+  type ActorPart,
+  addPart,
+  COMMITTED,
+  isCommitted,
+  type PartOwner,
+  partsOf,
+  REENTRANT,
+  replyError,
+} from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export { sendAgain } from './activations/send-again.ts';

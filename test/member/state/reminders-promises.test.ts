@@ -183,6 +183,25 @@ describe('an actor', () => {
       await shop.advance(DAY);
       assert.deepEqual([shop.ticks, shop.warnings().length > 0], [[60], fails]);
     });
+
+  it('runs a callback again that has cancelled its reminder, if the store has not confirmed its change', async (t) => {
+    const store = new FaultyStore();
+    const onRemind: Work = ({ reminders, count }) => reminders.cancel('pay').then(() => count.save(count.value + 1));
+    const shop = await openShop(t, { store, hasState: true, onRemind });
+    await shop.set({ afterMs: HOUR });
+    store.fails = (key) => !isOfGroup(key) && shop.ticks.length === 1;
+    await shop.advance(DAY);
+    assert.deepEqual([shop.ticks.length, await shop.call(({ count }) => count.value)], [2, 1]);
+  });
+
+  it('lets no outdated activation cancel a reminder', async (t) => {
+    const store = new MemoryStore();
+    const shop = await openShop(t, { store, hasState: true });
+    await shop.set({ afterMs: HOUR });
+    await store.save({ kind: 'Cart', identity: 'ann' }, Buffer.from('2'), 'new');
+    await shop.call(({ reminders, count }) => (count.value === 0 ? reminders.cancel('pay') : undefined));
+    assert.deepEqual(await shop.names(), ['pay']);
+  });
 });
 
 describe('a reminder that has succeeded does not come again', () => {

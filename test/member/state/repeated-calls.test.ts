@@ -57,14 +57,14 @@ test('a reentrant call gets a receipt if it changes the state while another call
   assert.deepEqual([await one.add(10, 'slow'), await one.read()], [11, 11]);
 });
 
-test('a reentrant call is not reported as applied because another call has changed the state', async (t) => {
+test('a reentrant call can be repeated although another call has changed the state meanwhile', async (t) => {
   const [store, ten] = [new MemoryStore(), slowTen()];
   const [one, other] = [await member(t, store, ten.before), await member(t, store)];
   const slow = one.add(10, 'slow');
   await ten.arrived;
   await one.add(1, 'fast');
-  await assert.rejects(other.add(10, 'slow'), { reason: 'INTERRUPTED', message: /may have changed/ }).finally(ten.resume);
-  assert.deepEqual([await slow, await other.add(10, 'slow')], [11, 11]);
+  assert.equal(await other.add(10, 'slow').finally(ten.resume), 11);
+  assert.deepEqual([await slow, await one.read()], [11, 11]);
 });
 
 test('a Go client can repeat a call of another caller, although its envelope names no type', async (t) => {

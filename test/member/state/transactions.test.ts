@@ -19,7 +19,7 @@ import {
   Timers,
 } from '../../../src/index.ts';
 import { eventually, ManualClock } from '../../../src/kit/testkit/index.ts';
-import { EncodedMessage, MessageEnvelope, type PID, Props, Started } from '../../../src/member/actor/index.ts';
+import { type Context, EncodedMessage, MessageEnvelope, type PID, Props, Started } from '../../../src/member/actor/index.ts';
 import { withCallId } from '../../../src/member/cluster/calls/call-id.ts';
 import { csharp } from '../../../src/member/dialects/index.ts';
 import { REPEATING } from '../../../src/member/remote/request-origins.ts';
@@ -226,6 +226,122 @@ test('a reentrant call that is interrupted after its change is not applied again
   await assert.rejects(other.add('a', 1, 'k'), { reason: 'ALREADY_APPLIED', retryable: false });
   held.resolve();
   assert.deepEqual([await first, await other.read('a'), await other.add('a', 1, 'k')], [1, 1, 1]);
+});
+
+test('a batch of a topic is applied once if its subscriber ends in the middle of it', async (t) => {
+  const store = new WatchedStore();
+  const create = (init: ClusterInit) => {
+    const count = new StoredState(init, { store, initial: 0 });
+    return { receive: ({ message }: Context) => void (message instanceof EncodedMessage && count.set(count.value + 1)) };
+  };
+  const members = new TestCluster({ dialect: 'go', kinds: [{ names: ROGER.kind, create }], logger: silentLogger });
+  t.after(() => members.close());
+  const { pubSub } = await members.join();
+  await pubSub.subscribe('news', ROGER);
+  store.around = (request, name) => (name === 'save' && store.counts.save === 3 ? Promise.reject(new Error('no reply')) : request());
+  await pubSub.publishBatch('news', Array(4).fill(new EncodedMessage('google.protobuf.Empty', new Uint8Array())));
+  await eventually(() => store.counts.save >= 5);
+  await quiet();
+  assert.deepEqual(await storedTexts(store, ROGER), ['4']);
+});
+
+test('a reply to the sender of an earlier message waits for the store too', async (t) => {
+  const { system } = openSystem(t);
+  const store = new WatchedStore();
+  const pid = activateKind(system, {
+    create(init) {
+      const state = new StoredState(init, { store, initial: 0 });
+      let waiting: PID | undefined;
+      return {
+        receive(ctx) {
+          if (ctx.message === 'wait') waiting = ctx.sender;
+          if (ctx.message !== 'change') return;
+          state.set(1);
+          ctx.send(waiting!, new EncodedMessage('test.Count', numberCodec.encode(state.value)));
+        },
+      };
+    },
+  });
+  store.around = (request, name) => (name === 'save' ? Promise.reject(new Error('no reply')) : request());
+  const waited = ask(system, pid, 'wait');
+  system.root.send(pid, 'change');
+  await assert.rejects(waited, { reason: 'UNREACHABLE' });
+});
+
+describe('a reentrant call beside one that is not', () => {
+  type Method = (state: StoredState<string>) => Promise<unknown>;
+
+  /** Starts `reentrant`, and continues it when `exclusive` calls `meanwhile`. Returns the results of both, and the stored state. */
+  async function race(
+    t: TestContext,
+    reentrant: Method,
+    exclusive: (state: StoredState<string>, meanwhile: () => Promise<void>) => unknown,
+  ) {
+    const resumed = deferred();
+    class Mixed extends CounterGrainBase {
+      static override readonly reentrant = ['current'];
+      readonly #state = new StoredState(this, { initial: '' });
+
+      async current() {
+        await resumed.promise;
+        await reentrant(this.#state);
+        return {};
+      }
+      async increment() {
+        await exclusive(this.#state, () => Promise.resolve(resumed.resolve()).then(quiet));
+        return {};
+      }
+      reset() {}
+    }
+    const store = new WatchedStore(1000);
+    const members = new TestCluster({ dialect: 'go', kinds: [Mixed.kind], store, logger: silentLogger });
+    t.after(() => members.close());
+    const client = CounterClient.of(await members.join(), 'a', { timeoutMs: 60_000 });
+    await client.reset();
+    const result = (call: Promise<unknown>) =>
+      call.then(
+        () => 'OK',
+        ({ reason }: GrainError) => reason,
+      );
+    const increment = () => result(client.increment({}, { headers: { 'Idempotency-Key': 'k' } }));
+    const results = await Promise.all([result(client.current()), increment()]);
+    const key = { kind: 'Counter', identity: 'a' };
+    const stored = async () => JSON.parse((await storedTexts(store, key))?.[0] ?? '""');
+    const receipts = async () =>
+      Buffer.from((await store.load(key))!.state)
+        .toString()
+        .match(/"until"/g)?.length;
+    return { results: [...results, await stored()], increment, stored, receipts };
+  }
+  const append = (text: string) => (state: StoredState<string>) => state.save(state.value + text);
+  const refuse = () => Promise.reject(new GrainError('NO', 'refused'));
+
+  test('its change is not taken for one of the other call', async (t) => {
+    let attempts = 0;
+    const { results, increment, stored } = await race(t, append('x'), (state, meanwhile) =>
+      ++attempts === 1 ? meanwhile().then(refuse) : append('x')(state),
+    );
+    assert.deepEqual([...results, await increment(), await stored()], ['OK', 'NO', 'x', 'OK', 'xx']);
+  });
+
+  test('its `flush` does not store half of the other call', async (t) => {
+    const { results } = await race(t, append('r'), (state, meanwhile) => Promise.resolve(state.set('half')).then(meanwhile).then(refuse));
+    assert.deepEqual(results, ['UNREACHABLE', 'NO', '']);
+  });
+
+  test('if the store refuses its change, the other call does not succeed without its own', async (t) => {
+    const { results } = await race(t, append('r'.repeat(2000)), (state, meanwhile) => Promise.resolve(state.set('e')).then(meanwhile));
+    assert.deepEqual(results, ['TOO_LARGE', 'TOO_LARGE', '']);
+  });
+
+  test('if it only reads, it gets no receipt', async (t) => {
+    const { results, receipts } = await race(
+      t,
+      async () => {},
+      (state, meanwhile) => Promise.resolve(state.set('e')).then(meanwhile),
+    );
+    assert.deepEqual([...results, await receipts()], ['OK', 'OK', 'e', 1]);
+  });
 });
 
 describe('an actor without generated code', () => {

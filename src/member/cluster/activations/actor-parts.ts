@@ -17,6 +17,8 @@ export interface ActorPart {
   receive?(ctx: Context): Promise<void> | undefined;
   /** Called after the actor has handled `Started`, before its next message. */
   started?(): void;
+  /** Rejects with a GrainError unless the stored parts of this activation are the latest ones. */
+  confirm?(): Promise<void>;
   /** See `Actor.onUndelivered`. */
   onUndelivered?(messageOrEnvelope: unknown): boolean;
   /** Called when the activation stops or restarts. The actor still gets `Stopping` and `Stopped`. */
@@ -43,6 +45,14 @@ export const COMMITTED = Symbol('committed');
 /** Call it after the reply. Resolves with true when the changes of the message are stored, and with false if they may be not. Never rejects. */
 export function isCommitted(ctx: Context): Promise<boolean> {
   return (ctx as { [COMMITTED]?(): Promise<boolean> })[COMMITTED]?.() ?? Promise.resolve(true);
+}
+
+/** The method of a context that runs code which continues during other messages. */
+export const REENTRANT = Symbol('reentrant');
+
+/** Runs a reentrant method. The changes that it makes to stored parts belong to its own message, also after an `await`. */
+export function runReentrant<T>(ctx: Context, code: () => T): T {
+  return REENTRANT in ctx ? (ctx as Context & { [REENTRANT](code: () => T): T })[REENTRANT](code) : code();
 }
 
 export const PARTS = Symbol('parts');
@@ -107,7 +117,7 @@ export class ActorWithParts implements VirtualActor {
   }
 
   onUndelivered(messageOrEnvelope: unknown): boolean {
-    return this.#parts.some((part) => part.onUndelivered?.(messageOrEnvelope));
+    return [this.#actor, ...this.#parts].some((each) => each.onUndelivered?.(messageOrEnvelope));
   }
 
   mayPassivate(): boolean {

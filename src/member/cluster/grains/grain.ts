@@ -4,7 +4,7 @@ import { didYouMean, nearest } from '../../../common/nearest.ts';
 import { isThenable } from '../../../common/thenable.ts';
 import { type Context, EncodedMessage, type ReceiverContext, Restarting, Started, Stopped, Stopping, Touch } from '../../actor/index.ts';
 import { type Dialect, type GrainRequestInfo, kindNamesOf } from '../../dialects/index.ts';
-import { abortTransaction, INIT } from '../activations/actor-parts.ts';
+import { abortTransaction, INIT, runReentrant } from '../activations/actor-parts.ts';
 import type { ClusterInit, ClusterKind, KindNames, VirtualActor } from '../activations/kind.ts';
 import { GrainError } from '../calls/grain-error.ts';
 import { GrainCall, type GrainMethod, GrainReply, reflectiveMethod } from '../calls/grain-message.ts';
@@ -296,7 +296,7 @@ class GrainActor implements VirtualActor {
       if (handler === undefined) throw new GrainError('UNIMPLEMENTED', `${this.#name} does not implement ${method.desc.name}`);
       const pendingCalls = method.isReentrant ? this.#pendingCalls : undefined;
       const own = pendingCalls === undefined ? ctx : new CallContext(ctx as ReceiverContext);
-      const result = handler.call(this.#grain, request, own);
+      const result = own === ctx ? handler.call(this.#grain, request, ctx) : this.#callReentrant(ctx, handler, request, own);
       if (!isThenable(result)) {
         respond(ctx, new GrainReply(method.output, result));
         return;
@@ -312,6 +312,11 @@ class GrainActor implements VirtualActor {
     } catch (error) {
       this.#fail(ctx, error);
     }
+  }
+
+  /** A method of its own, so that other calls need no closure. */
+  #callReentrant(ctx: Context, handler: AnyMethod, request: Message, own: Context): ReturnType<AnyMethod> {
+    return runReentrant(ctx, () => handler.call(this.#grain, request, own));
   }
 
   #fail(ctx: Context, error: unknown): void {

@@ -124,7 +124,7 @@ export class PubSub {
     const name = kindName(kind, this.#deps.dialect.name);
     if (name === TOPIC_KIND || name === FALLBACK_TOPIC_KIND)
       throw new ProtogateError('CONFIG_INVALID', `the kind ${name} is reserved for topics: to store subscribers, set subscriberStore`);
-    return { ...kind, create: (init) => new SubscribingActor(kind.create(init), this.#reader) };
+    return { ...kind, create: (init) => new SubscribingActor(kind.create(init), this.#reader, init.cluster.system.root) };
   }
 
   /** Starts to deliver messages to subscribers in this process. */

@@ -1,4 +1,4 @@
-import { type Context, MessageEnvelope } from '../../actor/index.ts';
+import { type Context, DeadLetterResponse, MessageEnvelope, messageOf, type RootContext, senderOf } from '../../actor/index.ts';
 import { PublishResponse, PubSubAutoRespondBatch } from '../../dialects/index.ts';
 import type { VirtualActor } from '../activations/kind.ts';
 import { callIdOf } from '../calls/call-id.ts';
@@ -17,8 +17,10 @@ const PUBLISHED = new PublishResponse();
 export class SubscribingActor implements VirtualActor {
   readonly #actor: VirtualActor;
   readonly #reader: BatchReader;
+  readonly #root: RootContext;
 
-  constructor(actor: VirtualActor, reader: BatchReader) {
+  constructor(actor: VirtualActor, reader: BatchReader, root: RootContext) {
+    this.#root = root;
     this.#actor = actor;
     this.#reader = reader;
   }
@@ -29,6 +31,14 @@ export class SubscribingActor implements VirtualActor {
 
   onWatched(ctx: Context): void | Promise<void> {
     return this.#actor.onWatched?.(ctx);
+  }
+
+  /** The dead letter names no target, because the actor can have handled a part of the batch. So the next attempt has the same id. */
+  onUndelivered(envelope: unknown): boolean {
+    const sender = senderOf(envelope);
+    if (messageOf(envelope) !== END_OF_BATCH) return this.#actor.onUndelivered?.(envelope) ?? false;
+    if (sender !== undefined) this.#root.send(sender, new DeadLetterResponse(undefined));
+    return true;
   }
 
   receive(ctx: Context): void | Promise<void> {

@@ -22,6 +22,7 @@ import {
 } from '../gen/reminders_pb.ts';
 import { jsonCodec } from '../json-codec.ts';
 import { confirmVersion, type Persistence } from '../persistence.ts';
+import { decodeState } from '../state-codec.ts';
 import { GROUPS, MIN_INTERVAL_MS, REMINDERS_KIND } from './reminders.ts';
 import { ReminderSender } from './reminders-sender.ts';
 import {
@@ -38,7 +39,6 @@ import {
   waitingFor,
 } from './reminders-table.ts';
 import { type Format, hasCode, SharedValue } from './reminders-value.ts';
-import { decodeState } from '../state-codec.ts';
 
 /** Maximum number of reminders of one kind in one group. Many stores have a lower limit, because they limit the size of a state. */
 const MAX_REMINDERS = 10_000;

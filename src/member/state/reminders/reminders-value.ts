@@ -2,10 +2,10 @@ import { ProtogateError } from '../../../common/errors.ts';
 import { type Deferred, deferred } from '../../../common/waiting.ts';
 import type { Cluster } from '../../cluster/index.ts';
 import { confirmVersion, NEW, type Persistence, spaceOf } from '../persistence.ts';
-import { REMINDERS_KIND } from './reminders.ts';
 import { decodeState, type StateCodec } from '../state-codec.ts';
 import type { StateKey } from '../state-key.ts';
 import { SaveFailed } from '../transactions/transactions.ts';
+import { REMINDERS_KIND } from './reminders.ts';
 
 /** After this number of conflicts in a row, the changes fail. */
 const MAX_CONFLICTS = 20;

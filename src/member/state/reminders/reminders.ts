@@ -168,8 +168,8 @@ export class Reminders implements ActorPart {
       ctx.system
         .limited('reminder callback', kind)
         ?.error({ kind, identity, name, err: toError(thrown) }, 'the callback of a reminder failed');
-      // After a conflict, the callback has decided with an outdated state.
-      if (running.isReplaced && error.reason !== 'STATE_CONFLICT') await this.#complete(tick);
+      // Without a confirmation, the callback has decided with an outdated state, or its change may be missing.
+      if (running.isReplaced) await this.#confirmState().then(() => this.#complete(tick));
       // Otherwise the sender repeats the reminder.
       throw error;
     } finally {
@@ -196,6 +196,8 @@ export class Reminders implements ActorPart {
     replaces: boolean,
     send: (client: RemindersClient, request: Omit<MessageInitShape<typeof CancelReminderRequestSchema>, keyof Message>) => Promise<unknown>,
   ): Promise<void> {
+    // An outdated activation must not change a reminder: the call runs again, but would not undo that.
+    await this.#confirmState();
     const running = this.#running?.tick.name === name ? this.#running : undefined;
     const change = { id: newReminderId(), ...(running && { running: running.tick }) };
     const attempt = (isRepeated: boolean) =>
@@ -203,6 +205,10 @@ export class Reminders implements ActorPart {
     // The group must know that an attempt is not the first one, so the cluster must not repeat that one.
     await attempt(false).catch((error: GrainError) => (error.reason === 'UNREACHABLE' ? attempt(true) : Promise.reject(error)));
     if (running !== undefined && replaces) running.isReplaced = true;
+  }
+
+  #confirmState(): Promise<unknown> {
+    return Promise.all(partsOf(this.#init).map((part) => part.confirm?.()));
   }
 
   async #call<T>(

@@ -40,8 +40,6 @@ export interface Receipt extends Pick<Call, 'id' | 'request'> {
   readonly reusedAt?: number | undefined;
   /** Set when the call has ended. Null if it has no reply, or a reply that cannot be stored. */
   readonly reply?: StoredReply | null;
-  /** Set for a reentrant call without a reply: the change can also be that of another call. */
-  readonly isUncertain?: true | undefined;
   /** Set while the call continues, if it can be replayed: see `Storage.checkpoint`, and a digest of each change. */
   readonly progress?: { readonly checkpoint: string; readonly changes: readonly string[] };
 }

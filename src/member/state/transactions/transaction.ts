@@ -4,6 +4,8 @@ import { digestOf, type Replay } from './replay.ts';
 import type { Snapshot, Storage } from './storage.ts';
 
 export interface Change {
+  /** Undefined for code that runs outside of all messages. */
+  readonly owner: Transaction | undefined;
   readonly storage: Storage;
   readonly before: Snapshot;
   readonly after: Snapshot;
@@ -14,19 +16,17 @@ export class Transaction {
   /** Undefined if a repetition cannot be recognized. */
   call: Call | undefined;
   /**
-   * - `exclusive`: the actor handles nothing else, so all changes are those of this message.
+   * - `exclusive`: the actor handles nothing else, and an error undoes its changes.
    * - `reentrant`: other messages run in between.
    * - `ended`: its reply waits for the store.
    */
   phase: 'exclusive' | 'reentrant' | 'ended' = 'exclusive';
-  /** Changes that can still be undone. */
-  readonly held: Change[] = [];
+  /** It is reentrant, or was so before it ended. */
+  isReentrant = false;
   /** Changes that are stored, or wait for the store. */
   released: Change[] = [];
-  /** It has released a change, or it was reentrant during a change that could be its own. */
+  /** It has released a change. */
   isWriter = false;
-  /** It has released a change, or it was the only running call during a change. */
-  ownsChange = false;
   /** A change of it is in the store. */
   isApplied = false;
   /** Its result depends on changes that were not stored when it ended. */
@@ -50,9 +50,10 @@ export class Transaction {
     if (this.call === undefined) return undefined;
     const receipt = storage.receipts.issue(this.call);
     if (isLast && this.reply !== undefined) return { reply: this.reply, ...receipt };
-    if (this.phase === 'reentrant' || this.released.length === 0) return { isUncertain: !this.ownsChange || undefined, ...receipt };
     const changes = this.released.filter((change) => change.storage === storage);
     if (changes.length === 0) return undefined;
+    // Other calls would see the earlier state of a replay.
+    if (this.isReentrant) return receipt;
     const checkpoint = storage.checkpoint(changes[0]!.before);
     if (checkpoint === undefined) return receipt;
     return { progress: { checkpoint, changes: changes.map(({ after }) => digestOf(after)) }, ...receipt };

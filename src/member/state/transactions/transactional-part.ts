@@ -25,9 +25,11 @@ import {
   type GrainError,
   type PartOwner,
   partsOf,
+  REENTRANT,
   replyError,
   sendAgain,
 } from '../../cluster/index.ts';
+import { isPendingRequest } from '../../remote/guard.ts';
 import { callOf, methodContent, type StoredReply, storedReplyOf } from './receipts.ts';
 import type { Transaction } from './transaction.ts';
 import { Transactions } from './transactions.ts';
@@ -82,6 +84,10 @@ export class TransactionalPart implements ActorPart {
         if (message instanceof Stopped || message instanceof Restarting) await transactions.close();
       }
     }
+  }
+
+  confirm(): Promise<void> {
+    return this.transactions.confirmStored();
   }
 
   /** After a conflict, also a call that has only waited here needs its id: it can repeat a call that another activation has applied. */
@@ -170,13 +176,17 @@ class TransactionContext extends CallContext {
     return this.#isCommitted;
   }
 
+  [REENTRANT]<T>(code: () => T): T {
+    return this.#part.transactions.runAs(this.#transaction, code);
+  }
+
   [ABORT](): void {
     this.#part.transactions.abort(this.#transaction);
   }
 
   /** The actor has thrown an error. A reply would confirm changes that are undone. */
   fail(): void {
-    if (this.#transaction.held.length > 0) this.#outputs = [];
+    if (this.#part.transactions.holdsChanges) this.#outputs = [];
     this.#continuations = 0;
     this[ABORT]();
   }
@@ -190,6 +200,8 @@ class TransactionContext extends CallContext {
   override send(target: PID, messageOrEnvelope: unknown): void {
     const { sender } = this;
     if (sender?.equals(target) && sender.requestId === target.requestId) this.#hold(target, messageOrEnvelope, true);
+    // The actor has kept the sender of an earlier message.
+    else if (isPendingRequest(target)) this.#sendConfirmed(target, messageOrEnvelope, target);
     else super.send(target, messageOrEnvelope);
   }
 
@@ -222,16 +234,28 @@ class TransactionContext extends CallContext {
       if (!this.continues) this.end();
       this.#part.transactions.commitInBackground();
     };
-    const pending = callback();
+    const pending = this.#transaction.phase === 'reentrant' ? this[REENTRANT](callback) : callback();
     return isThenable(pending) ? Promise.resolve(pending).then(after) : after();
   }
 
-  #hold(target: PID, message: unknown, isReply: boolean): void {
+  /** For a reply that does not end this transaction. It leaves after the replies that wait already. */
+  #sendConfirmed(target: PID, message: unknown, caller: PID | undefined): void {
     const { init, transactions } = this.#part;
+    const earlier = this.#transaction.phase === 'ended' ? this.ended : undefined;
+    Promise.all([transactions.confirmSeen(), earlier])
+      .then(
+        () => this.inner.send(target, message),
+        (error: GrainError) => caller && this.inner.send(caller, init.cluster.dialect.grain.errorReply(error)),
+      )
+      .catch(this.#notSent);
+  }
+
+  #notSent = (err: unknown) => this.system.limited('reply not sent', this.#part.init.kind)?.error({ err }, 'cannot send a reply');
+
+  #hold(target: PID, message: unknown, isReply: boolean): void {
+    const { init } = this.#part;
     if (this.#transaction.phase === 'ended') {
-      // A further reply needs a confirmation of its own.
-      const send = () => transactions.flush().then(() => this.inner.send(target, message));
-      this.ended.then(send).catch((error: GrainError) => this.#refuse(error));
+      this.#sendConfirmed(target, message, this.sender);
       return;
     }
     const reply = messageOf(message);
@@ -244,7 +268,7 @@ class TransactionContext extends CallContext {
     const [transaction, outputs] = [this.#transaction, this.#outputs];
     const { transactions } = this.#part;
     if (transaction.phase === 'ended') return;
-    if (outputs.length + transaction.held.length === 0 && !transaction.isWriter) {
+    if (outputs.length === 0 && !transaction.isWriter && !transactions.holdsChanges) {
       transactions.drop(transaction);
       this.#ended.resolve();
       return;
@@ -257,7 +281,7 @@ class TransactionContext extends CallContext {
     transactions
       .end(transaction, () => (reply === undefined ? null : this.#part.toStored(reply.message)))
       .then(sendAll, (error: GrainError) => this.#refuse(error))
-      .catch((err: unknown) => this.system.limited('reply not sent', this.#part.init.kind)?.error({ err }, 'cannot send a reply'))
+      .catch(this.#notSent)
       .finally(this.#ended.resolve);
   }
 

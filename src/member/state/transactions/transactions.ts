@@ -1,3 +1,5 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { type Deferred, deferred } from '../../../common/waiting.ts';
 import { type ClusterInit, codedError, type GrainError, toGrainError } from '../../cluster/index.ts';
 import { MultipleActivations, reportMultipleActivations } from '../../dialects/index.ts';
 import { nameOf } from '../state-key.ts';
@@ -8,6 +10,12 @@ import { type Change, Transaction } from './transaction.ts';
 
 /** After these errors the stored state is unchanged. After any other error it may have changed. */
 const STATE_UNCHANGED = new Set(['TOO_LARGE', 'BAD_REQUEST']);
+
+/**
+ * The reentrant transaction whose code runs. Nothing else can tell whose change a `set` is. Its first use makes all promises of Node.js 20 slower, so
+ * exclusive transactions do not use it.
+ */
+const running = new AsyncLocalStorage<Transaction>();
 
 /** Published on the event stream if a store has not confirmed a change or a read. */
 export class SaveFailed {
@@ -38,6 +46,10 @@ export class Transactions {
   /** The transactions without a result. */
   readonly #pending = new Set<Transaction>();
   #exclusive: Transaction | undefined;
+  /** The changes that can still be undone: those of the exclusive transaction, and those that others have made on top of them. */
+  readonly #held: Change[] = [];
+  /** Settles when they are released or undone. Exists only while somebody waits. */
+  #released: Deferred | undefined;
   /** What the next commit stores: changes, and the receipts of these transactions. */
   #changes: Change[] = [];
   readonly #writers = new Set<Transaction>();
@@ -65,6 +77,16 @@ export class Transactions {
     return this.storages.some(({ current, stored }) => current !== stored);
   }
 
+  /** Whether an abort would undo changes. */
+  get holdsChanges(): boolean {
+    return this.#held.length > 0;
+  }
+
+  /** Runs code that can continue while other messages are handled. Its changes belong to this transaction. */
+  runAs<T>(transaction: Transaction, code: () => T): T {
+    return running.run(transaction, code);
+  }
+
   /** Call it when no other transaction is exclusive. */
   begin(call: Call | undefined): Transaction {
     this.#exclusive = new Transaction(call);
@@ -74,7 +96,7 @@ export class Transactions {
 
   /**
    * Returns undefined at once if the call is new. Otherwise it resolves with the stored reply, or with undefined if the method must run again to
-   * complete the call. Rejects with ALREADY_APPLIED or INTERRUPTED if neither is possible, and with BAD_REQUEST if another call has used the key.
+   * complete the call. Rejects with ALREADY_APPLIED if neither is possible, and with BAD_REQUEST if another call has used the key.
    */
   recall(transaction: Transaction): Promise<StoredReply | undefined> | undefined {
     const { call } = transaction;
@@ -96,10 +118,6 @@ export class Transactions {
     if (reply === null) throw this.#alreadyApplied('its reply was not stored');
     transaction.isApplied = true;
     if (reply !== undefined) return reply;
-    if (known.every(({ isUncertain }) => isUncertain)) {
-      const text = `an earlier attempt of this reentrant call was interrupted, and may have changed ${nameOf(this.#init)}`;
-      throw codedError('INTERRUPTED', `${text}: read the state to see the result`);
-    }
     if (known.some(({ progress }) => progress === undefined)) throw this.#alreadyApplied('it was interrupted before its reply');
     const earlier = await Promise.all(this.storages.map((storage, i) => receipts[i] && storage.restore(receipts[i].progress!.checkpoint)));
     // Reentrant calls would see the earlier state too.
@@ -110,39 +128,57 @@ export class Transactions {
     return undefined;
   }
 
-  /** Changes the memory. The change is stored when the transaction ends, or at once if there is none. */
-  change(change: Change): void {
-    if (this.failure !== undefined) throw this.failure;
-    const { storage, after } = change;
-    const transaction = this.#exclusive;
-    const replayed = transaction?.replay?.take(storage, after) ?? 'new';
-    if (replayed === 'new') storage.current = after;
-    if (transaction === undefined) {
-      this.#changes.push(change);
-      const reentrant = this.#reentrant;
-      for (const each of reentrant) this.#addWriter(each);
-      if (reentrant.length === 1) reentrant[0]!.ownsChange = true;
-      if (reentrant.length === 0) this.commitInBackground();
-    } else if (replayed === 'new') transaction.held.push(change);
-    else if (replayed === 'stored') {
-      transaction.released.push(change);
-      transaction.isWriter = true;
-    } else {
-      transaction.error = this.#alreadyApplied('it was interrupted, and its method has now computed another change');
-      throw transaction.error;
+  /** Changes the memory. The change is stored when its transaction ends, or at once if it has none. */
+  change(made: Omit<Change, 'owner'>): void {
+    const owner = this.#caller;
+    const error = this.failure ?? owner?.error;
+    if (error !== undefined) throw error;
+    const change = { owner, ...made };
+    const replayed = owner?.replay?.take(made.storage, made.after) ?? 'new';
+    if (owner !== undefined && replayed === 'different') {
+      owner.error = this.#alreadyApplied('it was interrupted, and its method has now computed another change');
+      throw owner.error;
+    }
+    if (owner !== undefined && replayed === 'stored') {
+      owner.released.push(change);
+      owner.isWriter = true;
+      return;
+    }
+    made.storage.current = made.after;
+    const isOnTop = this.holdsChanges;
+    this.#held.push(change);
+    if (!isOnTop && (owner === undefined || owner !== this.#exclusive)) this.#release();
+    if (owner === undefined) this.commitInBackground();
+  }
+
+  /** Resolves when the changes of the caller are stored, and the store has confirmed the rest. */
+  async flush(): Promise<void> {
+    const caller = this.#caller;
+    if (caller === this.#exclusive) this.#release();
+    try {
+      await this.confirmSeen();
+    } catch (error) {
+      // The method learns of the refusal, and can continue with the stored state.
+      if (caller !== undefined && caller.error === error && error === this.#refusal) caller.error = undefined;
+      throw error;
     }
   }
 
-  /** Resolves when all changes are stored, and the store has confirmed the rest. */
-  async flush(): Promise<void> {
-    const [transaction, refusal] = [this.#exclusive, this.#refusal];
-    this.#release();
+  /** Resolves when the store has confirmed all that the actor sees now. So it waits for an exclusive transaction with changes. */
+  async confirmSeen(): Promise<void> {
+    const refusal = this.#refusal;
+    if (this.holdsChanges) {
+      this.#released ??= deferred();
+      await this.#released.promise;
+    }
+    await this.confirmStored();
+    if (this.#refusal !== refusal) throw this.#refusal;
+  }
+
+  /** Resolves when the store has confirmed that no other activation has changed the state. */
+  confirmStored(): Promise<void> {
     this.#mustConfirm = true;
-    await this.#commit();
-    if (this.#refusal === refusal) return;
-    // The method learns of the error, and can continue with the stored state.
-    if (transaction !== undefined && transaction.error === this.#refusal) transaction.error = undefined;
-    throw this.#refusal;
+    return this.#commit();
   }
 
   /** Stores the changes that no reply waits for. */
@@ -155,19 +191,17 @@ export class Transactions {
   abort(transaction: Transaction): void {
     if (transaction !== this.#exclusive) return;
     transaction.isAborted = true;
-    const undone = transaction.held.splice(0).reverse();
-    for (const { storage, before } of undone) storage.current = before;
-    if (undone.length === 0) return;
-    const text = `${nameOf(this.#init)} has undone a change that this reentrant call may have seen: call again`;
-    for (const each of this.#reentrant) each.error ??= codedError('UNREACHABLE', text);
+    if (!this.holdsChanges) return;
+    const error = codedError('UNREACHABLE', `${nameOf(this.#init)} has undone a change that this call may have seen: call again`);
+    for (const { storage, before } of this.#takeHeld(error).reverse()) storage.current = before;
+    for (const each of this.#reentrant) each.error ??= error;
   }
 
   /** Lets other messages run before this transaction ends. */
   suspend(transaction: Transaction): void {
     this.#leave(transaction);
     transaction.phase = 'reentrant';
-    // It cannot be replayed.
-    transaction.released = [];
+    transaction.isReentrant = true;
   }
 
   /**
@@ -217,30 +251,38 @@ export class Transactions {
     return [...this.#pending].filter(({ phase }) => phase === 'reentrant');
   }
 
-  /** Releases the changes of the exclusive transaction also for another one, whose reply can rest on them. */
+  /** The transaction of the code that runs. Code that an ended transaction has left behind belongs to none. */
+  get #caller(): Transaction | undefined {
+    const own = running.getStore();
+    if (own === undefined) return this.#exclusive;
+    return own.phase !== 'ended' && this.#pending.has(own) ? own : undefined;
+  }
+
   #leave(transaction: Transaction): void {
+    if (transaction !== this.#exclusive) return;
     if (transaction.replay?.finish() === false && !transaction.isAborted)
       transaction.error ??= this.#alreadyApplied('it was interrupted, and its method has now left out a change');
     if (transaction.error !== undefined) this.abort(transaction);
     this.#release();
-    if (transaction === this.#exclusive) this.#exclusive = undefined;
+    this.#exclusive = undefined;
   }
 
   #release(): void {
-    const transaction = this.#exclusive;
-    if (transaction === undefined || transaction.held.length === 0) return;
-    for (const change of transaction.held.splice(0)) {
+    for (const change of this.#takeHeld()) {
       this.#changes.push(change);
-      transaction.released.push(change);
+      if (change.owner === undefined) continue;
+      change.owner.released.push(change);
+      change.owner.isWriter = true;
+      this.#writers.add(change.owner);
     }
-    transaction.ownsChange = true;
-    // A reentrant method can have made these changes while the exclusive one waited.
-    for (const each of [transaction, ...this.#reentrant]) this.#addWriter(each);
   }
 
-  #addWriter(transaction: Transaction): void {
-    transaction.isWriter = true;
-    this.#writers.add(transaction);
+  /** @param error why they are undone */
+  #takeHeld(error?: GrainError): Change[] {
+    if (error === undefined) this.#released?.resolve();
+    else this.#released?.reject(error);
+    this.#released = undefined;
+    return this.#held.splice(0);
   }
 
   /** The next commit. It begins after this call, so it proves something about all that the actor has seen until now. */
@@ -297,12 +339,12 @@ export class Transactions {
     this.#writers.clear();
     if (dropped.size === 0) return;
     this.#refusal = error;
+    this.#takeHeld(error);
     this.#exclusive?.replay?.finish();
     for (const storage of this.storages) storage.current = storage.stored;
     for (const transaction of this.#pending) {
       if (transaction.phase === 'ended' && !transaction.restsOnChanges) continue;
       transaction.error = error;
-      transaction.held.length = 0;
       transaction.released = transaction.released.filter((change) => !dropped.has(change));
       transaction.isWriter = transaction.isApplied;
     }
