@@ -154,7 +154,8 @@ const hello: ClusterKind = {
         );
       else if (fault === 'passes')
         ctx.respond(await cluster.request('a', 'hello.Counter', grain.encodeCall(1, 'google.protobuf.Empty', new Uint8Array())));
-      else if (fault === 'forwards' && times === 1) ctx.forward(new PID(cluster.address, 'missing'));
+      else if ((fault === 'forwards' || fault === 'breaks') && times === 1) ctx.forward(new PID(cluster.address, 'missing'));
+      else if (fault === 'breaks') ctx.respond(grain.errorReply(new ProtogateError('INTERNAL', 'an event is missing')));
       else if (fault === 'conflicts' && times > 1) ctx.respond(grain.errorReply(new ProtogateError('STATE_CONFLICT', 'changed')));
       else if (fault !== 'silent' && times > 1) ctx.respond(new EncodedMessage('hello.HelloResponse', new Uint8Array()));
     },
@@ -310,6 +311,12 @@ describe('the outcome of a call', () => {
 
   it('is unknown if an actor forwards the call to a missing actor, unless the call may be sent again', async () => {
     onlyResentSucceed(await callAll('forwards', 'Hello'));
+  });
+
+  it('comes with the error of the last attempt', async () => {
+    const results = await callAll('breaks', 'Hello', { ways: ['http', 'nats'] });
+    allFail(results, 'unknown');
+    for (const { resend, text } of results) if (resend) assert.match(text, /an event is missing/);
   });
 
   it('stays unknown if the gateway is evicted before the reply', async () => {

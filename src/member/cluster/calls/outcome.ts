@@ -51,5 +51,10 @@ export function replyAfterLoss(loss: string, reply: unknown, grain: Dialect['gra
   if (!('error' in read) || !isErrorCode(read.error.reason)) return new EncodedMessage(reply.typeName, reply.data, reply.serializerId);
   const { reason, message } = read.error;
   const code = reason === 'TIMEOUT' ? reason : 'UNREACHABLE';
-  throw errorAfterLoss(loss, new ProtogateError(code, `the call of ${actor} was sent again and failed`, { cause: new Error(message) }));
+  // The texts of these errors would say that the call has changed nothing.
+  const why = reason === 'STATE_CONFLICT' || reason === 'NO_SUCH_KIND' ? '' : `: ${message}`;
+  throw errorAfterLoss(
+    loss,
+    new ProtogateError(code, `the call of ${actor} was sent again and failed${why}`, { cause: new Error(message) }),
+  );
 }
