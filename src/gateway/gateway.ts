@@ -224,7 +224,7 @@ class Gateway implements RunningGateway {
     });
     return [
       ...kinds,
-      ...this.#stores.all.map(({ name, problem }) => dependencyStatus({ type: 'store', name }, problem)),
+      ...this.#stores.all.map(({ name, problem, remedy }) => dependencyStatus({ type: 'store', name, ...(remedy && { remedy }) }, problem)),
       ...this.#sources.all.flatMap((source) => source.dependencies?.() ?? []),
       ...this.#streams.map((stream) => stream.status()),
     ];

@@ -29,7 +29,7 @@ const get = ({ addresses }: RunningGateway, path: string) => fetch(`http://${add
 const read = async <T>(gateway: RunningGateway, path: string) => (await (await get(gateway, path)).json()) as T;
 
 /** Waits until exactly these dependencies (`<type> <name>`) are not available. Then all views must agree. */
-async function expectOutages(gateway: RunningGateway, expected: readonly string[]): Promise<void> {
+async function expectOutages(gateway: RunningGateway, expected: readonly string[], findings = expected.length): Promise<void> {
   const names = () => outagesOf(gateway.status()).map(({ type, name }) => `${type} ${name}`);
   await eventually(() => assert.deepEqual(names(), expected), PATIENT);
   const statuses = await Promise.all(['', '?started', '?all'].map(async (query) => (await get(gateway, `/readyz${query}`)).status));
@@ -40,7 +40,7 @@ async function expectOutages(gateway: RunningGateway, expected: readonly string[
     expected,
   );
   const { checks } = await read<DoctorReport>(gateway, '/v1/doctor');
-  assert.equal(checks.filter(({ code, status }) => code === 'PG404' && status === 'error').length, expected.length);
+  assert.equal(checks.filter(({ code, status }) => code === 'PG404' && status === 'error').length, findings);
 }
 
 describe('the health of a gateway', { concurrency: true }, () => {
@@ -110,7 +110,7 @@ describe('the health of a gateway', { concurrency: true }, () => {
     // Small values still fit.
     await streams.update('KV_counters', { max_bytes: 2500, discard: 'new' as DiscardPolicy });
     assert.equal(await increment('b'), 503);
-    await expectOutages(gateway, ['kind hello.Counter', 'store bucket/counters']);
+    await expectOutages(gateway, ['kind hello.Counter', 'store bucket/counters'], 1);
     await streams.update('KV_counters', { max_bytes: -1 });
     await expectOutages(gateway, []);
   });
@@ -159,7 +159,10 @@ describe('the health of a gateway', { concurrency: true }, () => {
 
     // No call is needed.
     faults.fails = () => true;
-    await eventually(() => assert.equal(outageOf(gateway, 'Counter'), 'the store host cannot be used: load failed'), PATIENT);
+    await eventually(
+      () => assert.equal(outageOf(gateway, 'Counter'), 'the store of the module in `host` cannot be used: load failed'),
+      PATIENT,
+    );
     assert.equal((await call(gateway, 'Counter/a/Increment')).status, 503);
     await expectOutages(gateway, ['store host']);
 

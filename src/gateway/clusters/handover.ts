@@ -5,6 +5,8 @@ import { addressOf, askQuestion, type Cluster, replyToQuestions } from '../../me
 import { markedProgram } from './markers.ts';
 
 const QUESTION_ID = 'protogate-kinds';
+/** In a question, this prefix of a kind says that its store has lost its data. */
+const LOST = '!';
 /** Pause between two checks, in ms. */
 const CHECK_MS = 1000;
 /** How long a dependency may take to prove that it works, in ms. The reply of another gateway may take a second longer. */
@@ -24,6 +26,10 @@ export interface Dependency {
   readonly problem: string | undefined;
   /** Tries it now. Never rejects, but can take long. */
   works(): Promise<boolean>;
+  /** Another gateway that can use such a store has started after the loss, and has empty states. */
+  readonly hasLostData?: boolean;
+  /** Called repeatedly while the gateway at this address says `hasLostData`. */
+  onLossAt?(address: string): void;
 }
 
 export interface HandoverOptions {
@@ -50,7 +56,7 @@ interface Troubled {
 
 /**
  * Leaves a kind to other gateways while this one has lost a dependency of its actors. It needs proof that another gateway hosts the kind and
- * can use the dependency. So the kind keeps its hosts if a store is down for all.
+ * can use the dependency. So the kind keeps its hosts if a store is down for all. After a loss of data, it keeps the kind and warns the other hosts.
  */
 export class Handover {
   readonly #options: HandoverOptions;
@@ -94,6 +100,8 @@ export class Handover {
       if (!cluster.members.some((member) => addressOf(member) === address)) return undefined;
       const asked = new Set(question.split('\n'));
       const hosted = cluster.members.find(({ id }) => id === cluster.memberId)?.kinds ?? [];
+      const lost = hosted.filter((kind) => asked.has(LOST + kind));
+      for (const dependency of lost.flatMap(this.#options.dependenciesOf)) dependency.onLossAt?.(address);
       const working = await this.#working(hosted.filter((kind) => asked.has(kind) && !this.has(kind)));
       return cluster.joined && !this.#closed.signal.aborted ? working.join('\n') : undefined;
     });
@@ -133,12 +141,14 @@ export class Handover {
     const { logger, onChange } = this.#options;
     const hostsOf = (kind: string) => cluster.members.filter(({ id, kinds }) => id !== cluster.memberId && kinds.includes(kind));
     const kinds = [...this.#troubled.keys()];
-    const ask = (address: string) => askQuestion(cluster.system, address, QUESTION_ID, kinds.join('\n'), PROOF_MS + 1000);
+    const lost = kinds.filter((kind) => this.#options.dependenciesOf(kind).some(({ hasLostData }) => hasLostData));
+    const question = [...kinds, ...lost.map((kind) => LOST + kind)].join('\n');
+    const ask = (address: string) => askQuestion(cluster.system, address, QUESTION_ID, question, PROOF_MS + 1000);
     const replies = await Promise.all([...new Set(kinds.flatMap(hostsOf).map(addressOf))].map(ask));
     const served = new Set(replies.flatMap((reply) => reply?.split('\n') ?? []));
     const isOutage = replies.some((reply) => typeof reply === 'string');
     const due = [...this.#troubled].filter(([kind, troubled]) => {
-      troubled.isServed = served.has(kind);
+      troubled.isServed = served.has(kind) && !lost.includes(kind);
       if (troubled.isHandedOver) return hostsOf(kind).length === 0 || this.#isRepaired(kind, troubled);
       troubled.checksLeft = troubled.isServed ? troubled.checksLeft - 1 : isOutage ? CHECKS_AFTER_OUTAGE : CHECKS;
       return troubled.checksLeft <= 0;

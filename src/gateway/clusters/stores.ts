@@ -3,9 +3,8 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { orAborted, withTimeLimit } from '../../common/waiting.ts';
 import { NEW, type Persistence, type StateKey } from '../../member/state/index.ts';
+import { AFTER_LOSS, DataLost, PROBE_KEY, SET_OWNER, type StoreOwner } from '../../member/state/persistence.ts';
 
-/** No caller can reach this key, because kinds that begin with `$` have no actors. */
-const PROBE_KEY: StateKey = { kind: '$probe', identity: 'gateway' };
 /** Each size has fewer digits. So if one gateway cannot store a size, the probes of the others fail too. */
 const MIN_PROBE_BYTES = 16;
 /** A message chooses the size of a state. If a larger probe could fail, one message could stop its stream. */
@@ -14,6 +13,8 @@ const MAX_PROBE_BYTES = 4096;
 const PROBE_INTERVAL_MS = 2000;
 /** A store of the user may never reply. */
 const PROBE_TIMEOUT_MS = 6000;
+/** How long the report of a loss is valid, in ms. The other gateway repeats it every few seconds. */
+const REPORT_MS = 10_000;
 
 /** The stores of the kinds that this gateway hosts. */
 export class Stores {
@@ -68,6 +69,12 @@ export class Stores {
 export class StoreProbe {
   readonly name: string;
   store: () => Persistence;
+  /** Whether the store itself has reported a loss. Only a successful probe ends this. */
+  hasLostData = false;
+  /** The name for texts. */
+  readonly #title: string;
+  /** The last report of a loss by another gateway. The time is in ms of `performance.now`. */
+  #report: { readonly problem: string; readonly untilMs: number } | undefined;
   readonly #logger: Logger;
   readonly #closed: AbortSignal;
   #wasProbed = false;
@@ -82,6 +89,7 @@ export class StoreProbe {
 
   constructor(name: string, store: () => Persistence, logger: Logger, closed: AbortSignal) {
     this.name = name;
+    this.#title = name === 'host' ? 'the store of the module in `host`' : `the store ${name}`;
     this.store = store;
     this.#logger = logger;
     this.#closed = closed;
@@ -90,8 +98,32 @@ export class StoreProbe {
 
   /** Why the store cannot be used. Undefined if the last probe has succeeded. */
   get problem(): string | undefined {
-    return this.#wasProbed ? this.#failure : `the store ${this.name} has not replied yet`;
+    return this.#wasProbed ? (this.#failure ?? this.#reportedLoss) : `${this.#title} has not replied yet`;
   }
+
+  /** What to do about `problem`, if the data is lost. */
+  get remedy(): string | undefined {
+    return this.hasLostData || this.#reportedLoss !== undefined ? AFTER_LOSS : undefined;
+  }
+
+  /** A store that was opened after the loss cannot see it. */
+  onLossAt(address: string): void {
+    const problem = `${this.#title} cannot be used: the gateway ${address} reports that its data is lost`;
+    this.#report = { problem, untilMs: performance.now() + REPORT_MS };
+    if (!this.hasLostData)
+      limited(this.#logger, 'reported loss', this.name, { intervalMs: 60_000 })?.error({ remedy: AFTER_LOSS }, problem);
+  }
+
+  get #reportedLoss(): string | undefined {
+    return this.#report !== undefined && performance.now() < this.#report.untilMs ? this.#report.problem : undefined;
+  }
+
+  /** Probes pass, so that this gateway can still see the loss itself. */
+  readonly #check = (key: StateKey): void => {
+    const problem = this.#reportedLoss;
+    if (problem !== undefined && key !== PROBE_KEY && !this.hasLostData)
+      throw new ProtogateError('UNREACHABLE', problem, { remedy: AFTER_LOSS });
+  };
 
   /**
    * Call it after an error that the store may have caused. Resolves when the probe in progress has ended, if there is one. Never rejects.
@@ -129,13 +161,18 @@ export class StoreProbe {
   async #probe(): Promise<void> {
     if (this.#closed.aborted) return;
     try {
-      await withTimeLimit(PROBE_TIMEOUT_MS, this.#closed, (signal) => orAborted(this.#use(this.store(), signal), signal));
-      if (this.#failure !== undefined) this.#logger.info({}, `the store ${this.name} can be used again`);
+      const store: Persistence & { [SET_OWNER]?(owner: StoreOwner): void } = this.store();
+      store[SET_OWNER]?.({ logger: this.#logger, check: this.#check });
+      await withTimeLimit(PROBE_TIMEOUT_MS, this.#closed, (signal) => orAborted(this.#use(store, signal), signal));
+      if (this.#failure !== undefined) this.#logger.info({}, `${this.#title} can be used again`);
+      this.hasLostData = false;
       this.#failure = undefined;
     } catch (thrown) {
       if (this.#closed.aborted) return;
-      this.#failure = `the store ${this.name} cannot be used: ${toError(thrown).message}`;
-      limited(this.#logger, 'store probe', this.name, { intervalMs: 60_000 })?.error({}, this.#failure);
+      const isLoss = thrown instanceof ProtogateError && thrown.cause instanceof DataLost;
+      this.hasLostData ||= isLoss;
+      this.#failure = `${this.#title} cannot be used: ${isLoss ? thrown.summary : toError(thrown).message}`;
+      limited(this.#logger, 'store probe', this.name, { intervalMs: 60_000 })?.error({ remedy: this.remedy }, this.#failure);
     }
     this.#wasProbed = true;
   }

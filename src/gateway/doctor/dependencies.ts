@@ -16,8 +16,12 @@ export const dependencyChecks: readonly Check[] = [
 
 function findOutages(subject: Subject): readonly Finding[] {
   if (subject.dependencies === undefined) return findUnhosted(subject);
-  return subject.dependencies
-    .filter(({ ready }) => !ready)
+  const outages = subject.dependencies.filter(({ ready }) => !ready);
+  const ofStores = outages.filter(({ type }) => type === 'store').map(({ detail }) => detail);
+  // The outage of a kind is its cause and its key in the configuration. If the cause is a store, only that store has the right remedy.
+  const isRepetition = (outage: string) => ofStores.some((cause) => outage.startsWith(cause));
+  return outages
+    .filter(({ type, detail }) => type !== 'kind' || !isRepetition(detail))
     .map(({ type, name, membership, detail, remedy = REMEDIES[type] }) => ({
       status: 'error',
       title: type === 'kind' || type === 'store' ? detail : `${type} ${name}: ${detail}`,

@@ -161,7 +161,11 @@ async function examineConsumer(
   const limit = consumer.config.max_ack_pending ?? 0;
   const warn = (title: string, remedy: string) => findings.push({ status: 'warning', title, remedy });
   const look = 'see the log of the gateway, or the metric protogate_request_duration_seconds with door="stream"';
-  if (redelivered > 0) warn(`${redelivered} messages of ${stream} have failed and are delivered again`, look);
+  if (redelivered > 0)
+    warn(
+      `${redelivered} ${redelivered === 1 ? `message of ${stream} has failed and is` : `messages of ${stream} have failed and are`} delivered again`,
+      look,
+    );
   if (limit > 0 && unacknowledged >= 0.9 * limit && pending > 0)
     warn(
       `${durable} waits for ${unacknowledged} of at most ${limit} messages of ${stream}`,
@@ -171,7 +175,7 @@ async function examineConsumer(
     await sleep(PROGRESS_MS, undefined, { signal });
     const later = (await read())?.consumer;
     if (later !== undefined && later.num_pending >= pending && later.delivered.consumer_seq === consumer.delivered.consumer_seq)
-      warn(`nobody reads the ${later.num_pending} messages of ${stream} that wait for ${durable}`, 'see `protogate ready`');
+      warn(`nobody reads the messages of ${stream} that wait for ${durable} (${later.num_pending})`, 'see `protogate ready`');
   }
   return findings;
 }

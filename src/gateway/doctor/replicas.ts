@@ -14,7 +14,7 @@ const TIMEOUT_MS = 2000;
 export const replicasCheck: Check = {
   code: 'PG508',
   group: 'nats',
-  title: 'streams and buckets in a NATS cluster have three replicas',
+  title: 'streams and buckets have three replicas, or NATS is a single server',
   run: examineReplicas,
 };
 

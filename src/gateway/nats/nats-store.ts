@@ -5,11 +5,13 @@ import type { Problem } from '../../common/problem.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { orAborted, within } from '../../common/waiting.ts';
 import {
-  AFTER_LOSS,
   checkSize,
   conflict,
+  DataLost,
   NEW,
   type Persistence,
+  SET_OWNER,
+  type StoreOwner,
   unreachable,
   type VersionedState,
 } from '../../member/state/persistence.ts';
@@ -39,6 +41,7 @@ interface BucketOptions extends BucketSettings {
    * @default the server's `max_payload` (1 MiB) minus 256 bytes
    */
   readonly maxStateBytes?: number;
+  /** @default the log of the gateway that hosts the actors. Elsewhere, warnings and errors go to the console */
   readonly logger?: Logger;
 }
 
@@ -74,7 +77,8 @@ export class NatsStore implements Persistence {
   readonly #connection: NatsConnection;
   readonly #ownsConnection: boolean;
   readonly #timeoutMs: number;
-  readonly #logger: Logger;
+  #logger: Logger;
+  #owner: StoreOwner | undefined;
   readonly #removeListener: () => void;
   #loads: TaskQueue | undefined;
   #closed = false;
@@ -171,6 +175,15 @@ export class NatsStore implements Persistence {
     if (!(await this.#request('delete', key, signal, (bucket) => bucket.write(name, undefined, previous)))) throw conflict(key, expected);
   }
 
+  [SET_OWNER](owner: StoreOwner): void {
+    this.#owner = owner;
+    if (this.#options.logger !== undefined || this.#logger === owner.logger) return;
+    this.#logger = owner.logger;
+    // The module may have opened the bucket already.
+    this.#wasLogged = false;
+    this.#opened = undefined;
+  }
+
   /** Rejects further calls. Closes the connection, unless it is one of the options. */
   close(): void {
     this.#closed = true;
@@ -224,6 +237,7 @@ export class NatsStore implements Persistence {
   ): Promise<T> {
     signal?.throwIfAborted();
     if (this.#closed) throw new ProtogateError('STOPPED', 'the store is closed');
+    if (key !== undefined) this.#owner?.check(key);
     const bucket = this.#bucket;
     try {
       // The library rejects its requests when the connection is lost.
@@ -251,7 +265,7 @@ export class NatsStore implements Persistence {
     const { bucket, storage, afterLoss = storage === 'memory' ? 'continue' : 'fail' } = this.#options;
     // No call passes until the bucket is back.
     if (lost === this.#bucket) this.#opened = undefined;
-    if (afterLoss === 'fail') return new Error(`${loss.message}; ${AFTER_LOSS}`);
+    if (afterLoss === 'fail') return new DataLost(loss.message);
     if (lost === this.#bucket) {
       this.#logger.warn({ bucket, reason: loss.message }, 'a NATS bucket has lost its data; continuing without it');
       this.#bucket = this.#newBucket();
@@ -260,7 +274,7 @@ export class NatsStore implements Persistence {
   }
 
   #newBucket(): StateBucket {
-    return new StateBucket(this.#connection, this.#options, this.#timeoutMs, this.#logger);
+    return new StateBucket(this.#connection, this.#options, this.#timeoutMs, () => this.#logger);
   }
 
   #unreachable(what: string, key: StateKey | undefined, cause: Error): ProtogateError {
@@ -304,6 +318,7 @@ export class NatsStore implements Persistence {
       storage === 'memory'
         ? 'it is lost when the servers of the bucket stop'
         : 'it survives a crash of the server process; a power failure loses state that was not flushed yet (sync_interval)';
+    if (this.#bucket.wasCreated) this.#logger.info(fields, `created the NATS bucket ${bucket}: all its actors start without state`);
     this.#logger.info(fields, `storing state in a NATS bucket: ${durability}`);
     if (storage !== wantedStorage || replicas !== wantedReplicas)
       this.#logger.warn({ ...fields, wantedStorage, wantedReplicas }, 'the existing NATS bucket has other settings than configured');

@@ -42,10 +42,12 @@ export class BucketLost extends Error {
  * and recreates a missing bucket. Methods reject with `BucketLost`, or with the errors of the library.
  */
 export class StateBucket {
+  /** Whether the bucket did not exist when it was first opened. */
+  wasCreated = false;
   readonly #connection: NatsConnection;
   readonly #settings: BucketSettings;
   readonly #timeoutMs: number;
-  readonly #logger: Logger;
+  readonly #logger: () => Logger;
   readonly #stream: string;
   /** Undefined until the bucket was opened. */
   #info: StreamInfo | undefined;
@@ -54,7 +56,7 @@ export class StateBucket {
   /** Permanent, because later writes would hide the loss. */
   #wentBack: BucketLost | undefined;
 
-  constructor(connection: NatsConnection, settings: BucketSettings, timeoutMs: number, logger: Logger) {
+  constructor(connection: NatsConnection, settings: BucketSettings, timeoutMs: number, logger: () => Logger) {
     this.#connection = connection;
     this.#settings = settings;
     this.#timeoutMs = timeoutMs;
@@ -151,10 +153,12 @@ export class StateBucket {
       if (jetstreamErrorCode(thrown) !== STREAM_NOT_FOUND || !mayCreate) throw thrown;
     }
     if (this.#highestRevision > 0) throw new BucketLost('was deleted');
-    return createStream(manager, bucketConfig(this.#settings), this.#logger).catch((thrown: unknown) => {
+    const created = await createStream(manager, bucketConfig(this.#settings), this.#logger()).catch((thrown: unknown) => {
       if (!CREATED_CONCURRENTLY.has(jetstreamErrorCode(thrown) ?? 0)) throw thrown;
       return this.#findOrCreate(false).catch(() => Promise.reject(thrown));
     });
+    this.wasCreated = true;
+    return created;
   }
 
   async #readId(): Promise<string | undefined> {

@@ -3,7 +3,17 @@ import { ProtogateError, toError } from '../../common/errors.ts';
 import { oncePerTurn } from '../../common/once-per-turn.ts';
 import { orAborted } from '../../common/waiting.ts';
 import { ConsulHttp, type ConsulTarget } from '../providers/consul/http.ts';
-import { AFTER_LOSS, checkSize, conflict, NEW, type Persistence, unreachable, type VersionedState } from './persistence.ts';
+import {
+  checkSize,
+  conflict,
+  DataLost,
+  NEW,
+  type Persistence,
+  SET_OWNER,
+  type StoreOwner,
+  unreachable,
+  type VersionedState,
+} from './persistence.ts';
 import { formatKey, type StateKey } from './state-key.ts';
 
 export interface ConsulStoreOptions extends ConsulTarget {
@@ -49,6 +59,7 @@ export class ConsulStore implements Persistence {
   readonly #maxStateBytes: number;
   /** The first entry of `ID_KEY` that this store has read. */
   #id: Entry | undefined;
+  #owner: StoreOwner | undefined;
 
   constructor(options: ConsulStoreOptions) {
     this.#http = new ConsulHttp(options);
@@ -79,6 +90,10 @@ export class ConsulStore implements Persistence {
     const Key = this.#keyOf(key);
     const check = { Key, Verb: 'check-index', Index: indexOf(key, expected) };
     await this.#change('delete', key, expected, [check, { Key, Verb: 'delete' }], signal);
+  }
+
+  [SET_OWNER](owner: StoreOwner): void {
+    this.#owner = owner;
   }
 
   /** Aborts all requests in flight. */
@@ -134,7 +149,7 @@ export class ConsulStore implements Persistence {
       found = await this.#read(Key);
     }
     if (found === undefined || found.Value !== (this.#id ?? found).Value)
-      throw new Error(`the key ${Key} was deleted or replaced, so states may be lost too; ${AFTER_LOSS}`);
+      throw new DataLost(`the key ${Key} was deleted or replaced, so states may be lost too`);
     // An import of a backup keeps the value, but not the index.
     this.#id = found;
     return found;
@@ -142,6 +157,7 @@ export class ConsulStore implements Persistence {
 
   async #request<T>(what: string, key: StateKey, signal: AbortSignal | undefined, send: (id: Entry) => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
+    this.#owner?.check(key);
     try {
       return await orAborted(this.#id === undefined ? this.#checkId().then(send) : send(this.#id), signal);
     } catch (thrown) {

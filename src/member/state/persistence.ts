@@ -1,4 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
 import type { Persistence, StateKey } from '../cluster/index.ts';
 import { nameOf } from './state-key.ts';
 
@@ -9,6 +10,22 @@ export const NEW = 'new';
 
 /** What to do if a store has lost its data. */
 export const AFTER_LOSS = 'restore the data, or restart all processes that use the store to continue without it';
+
+/** The cause of each error of a store that has lost its data. */
+export class DataLost extends Error {}
+
+/** Gateways test their stores with this key. No caller can reach it, because kinds that begin with `$` have no actors. */
+export const PROBE_KEY: StateKey = { kind: '$probe', identity: 'gateway' };
+
+/** What a gateway gives to the stores of its kinds. */
+export interface StoreOwner {
+  readonly logger: Logger;
+  /** Call it before each request. @throws ProtogateError UNREACHABLE while another gateway reports that the data is lost */
+  check(key: StateKey): void;
+}
+
+/** The method of a store that takes a `StoreOwner`. It is a symbol, because it is not a part of the public API. */
+export const SET_OWNER = Symbol('set owner');
 
 export function conflict(key: StateKey, expected: string, cause?: unknown): ProtogateError {
   const problem = expected === NEW ? 'already exists' : `no longer has version ${expected}`;
@@ -38,8 +55,9 @@ export function spaceOf({ kind, identity }: StateKey, state: Uint8Array): number
 
 /** The error for a failed request. `final`: the server rejected the request and would reject it again. */
 export function unreachable(store: string, what: string, key: StateKey | undefined, cause: Error, final: boolean): ProtogateError {
-  const state = key === undefined ? '' : ` the state of ${nameOf(key)}`;
+  const state = key === undefined ? '' : key === PROBE_KEY ? ' a test value' : ` the state of ${nameOf(key)}`;
   // The message is empty when the connection to a host with several addresses is refused.
   const reason = cause.message || (cause as { code?: string }).code || cause.name;
-  return new ProtogateError('UNREACHABLE', `${store} did not ${what}${state}: ${reason}`, { cause, retryable: !final });
+  const remedy = cause instanceof DataLost ? AFTER_LOSS : undefined;
+  return new ProtogateError('UNREACHABLE', `${store} did not ${what}${state}: ${reason}`, { cause, retryable: !final, remedy });
 }

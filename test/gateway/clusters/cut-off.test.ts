@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import type { Clusters } from '../../../src/gateway/api/clusters.ts';
-import { type RunningGateway, silentLogger } from '../../../src/index.ts';
+import type { RunningGateway } from '../../../src/index.ts';
 import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
 import { NatsStore } from '../../../src/nats.ts';
 import { elapse } from '../../elapse.ts';
@@ -121,13 +121,21 @@ describe('a gateway that is cut off', { concurrency: true }, () => {
     const callAll = () => Promise.all(Array.from({ length: 12 }, (_, index) => call(a.gateway, `Counter/${index}/Increment`)));
     await expectHosts(a, b);
     await callAll();
-    return { a, b, expectHosts, callAll, outage: () => (a.gateway.clusters as Clusters).outage({ kind: 'Counter' }) };
+    return {
+      a,
+      b,
+      start,
+      logger: own.logger,
+      expectHosts,
+      callAll,
+      outage: () => (a.gateway.clusters as Clusters).outage({ kind: 'Counter' }),
+    };
   }
 
   const withStore = (t: TestContext, name: string) =>
     twoHosts(t, name, async (url, index) => {
       const host = join(rig.folder, `${name}${index}.mjs`);
-      const store = new NatsStore({ url, bucket: name, logger: silentLogger });
+      const store = new NatsStore({ url, bucket: name });
       t.after(() => store.close());
       // Each gateway needs its own module.
       Object.assign(globalThis, { [host]: { kinds, store } });
@@ -160,10 +168,28 @@ describe('a gateway that is cut off', { concurrency: true }, () => {
     });
   }
 
+  it('from its data keeps its kinds, and a gateway that starts after the loss refuses calls too', async (t) => {
+    const { a, b, start, logger, expectHosts, outage } = await withStore(t, 'lost');
+    assert.equal(logger.lines.filter(({ message }) => message.startsWith('created the NATS bucket lost')).length, 1);
+    await (await rig.nats.jetstreamManager()).streams.delete('KV_lost');
+    await eventually(() => assert.match(outage() ?? '', /did not load a test value: the bucket was deleted/), PATIENT);
+    await b.gateway.close();
+    const c = await start(2);
+    await eventually(() => assert.match(c.gateway.status().dependencies?.[0]?.detail ?? '', /reports that its data is lost/), PATIENT);
+    assert.match(c.gateway.status().dependencies?.[0]?.remedy ?? '', /^restore the data/);
+    const isAdvisedOnce = ({ message }: Error) => message.split('restore the data').length === 2;
+    await Promise.all(
+      Array.from({ length: 12 }, (_, index) => assert.rejects(call(c.gateway, `Counter/${index}/Increment`), isAdvisedOnce)),
+    );
+    await expectHosts(a, c);
+    await a.gateway.close();
+    await eventually(() => call(c.gateway, 'Counter/0/Increment'), PATIENT);
+  });
+
   it('from its store keeps its kinds if the other one is cut off too, and takes them back if it is alone', async (t) => {
     const { a, b, expectHosts, outage } = await withStore(t, 'all');
     const ids = [a, b].map(({ gateway }) => idOf(gateway));
-    const expectOutage = () => eventually(() => assert.match(outage() ?? '', /the store host cannot be used/), PATIENT);
+    const expectOutage = () => eventually(() => assert.match(outage() ?? '', /the store of the module in `host` cannot be used/), PATIENT);
     for (const { proxy } of [a, b]) proxy.cut();
     await expectOutage();
     await elapse(6000, 'a handover would begin');
