@@ -90,6 +90,9 @@ export function bucketProblem({ config, state }: StreamInfo, { bucket, storage =
   if (problems.length === 0) return undefined;
   return withRemedy(
     `NATS bucket ${bucket} ${problems.join(', and ')}`,
-    `change this (nats stream edit ${config.name}), or use another bucket`,
+    // The server cannot change the storage of a stream.
+    config.storage === 'memory' && storage !== 'memory'
+      ? 'use a bucket with storage in files, and copy the keys to it'
+      : `change this (nats stream edit ${config.name}), or use another bucket`,
   );
 }

@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import { CALL_HEADER } from '../../member/cluster/index.ts';
+import { CALL_HEADER, scopedCallId } from '../../member/cluster/index.ts';
 import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
 import type { ContentType } from '../api/cluster-client.ts';
 import { checkHeaderValue, headerProblem } from './client/header-decoder.ts';
@@ -32,7 +32,7 @@ export function callIdHeader(subject: string, callId: string): readonly [name: s
  */
 export function callIdIn({ headers, subject }: Message): string | undefined {
   const value = headers?.get(CALL_HEADER);
-  return value?.startsWith(`${subject} `) ? `nats ${value.slice(subject.length + 1)}` : undefined;
+  return value?.startsWith(`${subject} `) ? scopedCallId('nats', value.slice(subject.length + 1)) : undefined;
 }
 
 /** Like `readCallHeaders`, for a NATS message. @throws ProtogateError BAD_REQUEST, also if the headers could not be decoded */

@@ -144,7 +144,10 @@ export class NatsStore implements Persistence {
     const name = formatKey(key, '.');
     const revision = expected === NEW ? 0 : revisionOf(key, expected);
     const holds = await this.#request('confirm', key, signal, async (bucket) => {
-      if (bucket.hasConditions) return this.#atRevision(bucket, name, revision, (actual) => bucket.holds(name, actual));
+      if (bucket.hasConditions) {
+        const holding = this.#atRevision(bucket, name, revision, (actual) => bucket.holds(name, actual));
+        return (await Promise.all([holding, revision === 0 && bucket.checkId()]))[0];
+      }
       const entry = await this.#latest(bucket, name);
       return revision === (entry?.value === undefined ? 0 : entry.revision);
     });
@@ -162,9 +165,11 @@ export class NatsStore implements Persistence {
     const name = formatKey(key, '.');
     checkSize(key, state, this.#maxStateBytes);
     const previous = expected === NEW ? 0 : revisionOf(key, expected);
-    const revision = await this.#request('save', key, signal, (bucket) =>
-      this.#atRevision(bucket, name, previous, (actual) => bucket.write(name, state, actual)),
-    );
+    const revision = await this.#request('save', key, signal, async (bucket) => {
+      // A bucket that has lost its data would accept the write, and the next log of this actor would contain it.
+      if (previous === 0) await bucket.checkId();
+      return this.#atRevision(bucket, name, previous, (actual) => bucket.write(name, state, actual));
+    });
     if (!revision) throw conflict(key, expected);
     return String(revision);
   }
@@ -223,7 +228,7 @@ export class NatsStore implements Persistence {
   /** Sends a write that depends on a revision. 0 = no state: the key has no message, or a delete marker with a revision of its own. */
   async #atRevision<T>(bucket: StateBucket, name: string, revision: number, write: (actual: number) => Promise<T>): Promise<T | undefined> {
     if (revision > 0) return write(revision);
-    const [result] = await Promise.all([write(0), bucket.checkId()]);
+    const result = await write(0);
     if (result) return result;
     const entry = await this.#read(bucket, name);
     return entry?.value === undefined ? write(entry?.revision ?? 0) : undefined;

@@ -4,7 +4,7 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { unlessAborted } from '../../common/waiting.ts';
-import { STREAM_HEADER } from '../../member/cluster/index.ts';
+import { STREAM_HEADER, storedCallId } from '../../member/cluster/index.ts';
 import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
 import type { AnyCall, ContentType } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
@@ -325,13 +325,18 @@ export class StreamIngestion {
 
   /** @param timestampNanos not needed for a dead letter, which has its id, and for a call that is not sent */
   #parseCall(message: Message, sequence: number, timestampNanos = 0): AnyCall {
-    const { clusters, callOf, contentType, admit, stream } = this.#options;
+    const { clusters, callOf, contentType, admit, stream, durable } = this.#options;
     const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence, timestampNanos);
     checkHeaderValue(message.headers, 'Nats-Msg-Id', id);
     // A message from another gateway has headers with these names too.
     const passedOn = Object.assign({}, headers.passedOn, { 'Nats-Msg-Id': id, [STREAM_HEADER]: stream });
-    const call = { ignoresReply: true, ...callOf(message, { ...headers, passedOn }) };
+    // Names of streams and consumers have no spaces.
+    const call = {
+      ignoresReply: true,
+      callId: storedCallId(`stream ${stream} ${durable} ${id}`),
+      ...callOf(message, { ...headers, passedOn }),
+    };
     try {
       admit?.(message.subject, call, clusters.resolve('kind' in call ? call : {}));
     } catch (thrown) {

@@ -13,7 +13,16 @@ export { type ClusterInit, type ClusterKind, type KindNames, kindName, type Virt
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
 export { sendAgain } from './activations/send-again.ts';
 export type { GetResult } from './calls/actor-calls.ts';
-export { CALL_HEADER, type CallId, callIdOf, callIdToPassOn, mayBeRepetition, STREAM_HEADER } from './calls/call-id.ts';
+export {
+  CALL_HEADER,
+  type CallId,
+  callIdOf,
+  callIdToPassOn,
+  mayBeRepetition,
+  STREAM_HEADER,
+  scopedCallId,
+  storedCallId,
+} from './calls/call-id.ts';
 export { codedError, GrainError, toGrainError } from './calls/grain-error.ts';
 export { type GrainMethod, grainMethod } from './calls/grain-message.ts';
 export { type GrainAnswer, type GrainMethods, memberName } from './calls/grain-service.ts';

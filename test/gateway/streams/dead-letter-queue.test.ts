@@ -163,14 +163,14 @@ describe('dead letters', () => {
 
   it('reach the actor with the same id and stream when they are replayed', async () => {
     const seen: unknown[] = [];
-    const clusters = new StreamClient(({ headers }) => void (seen.push(headers) === 1 && fail('BAD_REQUEST')));
+    const clusters = new StreamClient(({ headers, callId }) => void (seen.push({ callId, ...headers }) === 1 && fail('BAD_REQUEST')));
     const { connection } = await rig.open({ clusters, deadLetter: DLQ });
     await rig.publish('a', 'one', { 'Grain-Kind': 'Hello', 'protogate-stream': 'OTHER' });
     await eventually(async () => assert.equal(await stored(), 1), PATIENT);
     const letters = rig.deadLetters(connection);
     const { id } = await letters.read(DLQ, 1);
     await letters.replay(DLQ, 1);
-    const headers = { 'Nats-Msg-Id': id, 'protogate-stream': 'ORDERS' };
+    const headers = { callId: `!stream ORDERS protogate ${id}`, 'Nats-Msg-Id': id, 'protogate-stream': 'ORDERS' };
     await eventually(() => assert.deepEqual(seen, [headers, headers]), PATIENT);
   });
 

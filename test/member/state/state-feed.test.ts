@@ -40,4 +40,9 @@ test('a NATS client that watches the bucket gets each version of the state with 
   await ask(system, people[0].pid, 'clear');
   const { whose, value } = await next();
   assert.deepEqual([whose.identity, storedValues(value)], ['Roger', []]);
+
+  const { streams } = await watcher.jetstreamManager();
+  await streams.purge('KV_state');
+  await assert.rejects(store.save({ kind: 'Person/events', identity: 'Roger/4' }, numberCodec.encode(1), 'new'), { code: 'UNREACHABLE' });
+  assert.equal((await streams.info('KV_state')).state.messages, 0, 'a bucket that has lost its data gets no later event');
 });

@@ -334,6 +334,17 @@ describe('a reentrant call beside one that is not', () => {
     assert.deepEqual(results, ['TOO_LARGE', 'TOO_LARGE', '']);
   });
 
+  test('its `flush` gives up if the other call waits for it', async (t) => {
+    const flushed = deferred();
+    const flush: Method = (state) => state.flush().finally(flushed.resolve);
+    const { results } = await race(t, flush, (state, meanwhile) =>
+      Promise.resolve(state.set('e'))
+        .then(meanwhile)
+        .then(() => flushed.promise),
+    );
+    assert.deepEqual(results, ['UNREACHABLE', 'OK', 'e']);
+  });
+
   test('if it only reads, it gets no receipt', async (t) => {
     const { results, receipts } = await race(
       t,
@@ -485,6 +496,11 @@ describe('an actor without generated code', () => {
     assert.equal(await call('get'), 10_100);
     assert.ok(store.largestBytes < 8000 && store.keys.size <= 251, `${store.largestBytes} bytes, ${store.keys.size} keys`);
     assert.ok(store.counts.save < 10_400);
+  });
+
+  test('the list of older receipts does not take the room of the state', async (t) => {
+    const { call } = open(t, increment, { store: new WatchedStore(400) });
+    for (let i = 1; i <= 300; i++) assert.equal(await call('add', `k${i}`), i);
   });
 
   test('receipts expire, and a cleared actor then leaves nothing in the store', async (t) => {

@@ -6,11 +6,13 @@ import { processName, REPEATING, UNIQUE_MS } from '../../remote/request-origins.
 export const CALL_HEADER = 'protogate-call';
 /** The header with the stream of a message. `Nats-Msg-Id` is unique only within one stream. */
 export const STREAM_HEADER = 'protogate-stream';
+/** The beginning of the `callId` of a stored message, which can come again after hours: a message of a stream, or a reminder. */
+const STORED = '!';
 
 /** The id of a call is the same in all its attempts, and differs from the ids of other calls. */
 export interface CallId {
   readonly text: string;
-  /** Where it comes from: `Idempotency-Key`, `Nats-Msg-Id`, or the node that has sent the first attempt. */
+  /** Where it comes from: `Idempotency-Key`, a stored message, or the node that has sent the first attempt. */
   readonly source: 'key' | 'message' | 'sender';
   /** Set if another call can have this id later: how long it is unique at least, in ms. */
   readonly uniqueMs?: number;
@@ -28,10 +30,12 @@ interface CallReceiver {
 export function callIdOf(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): CallId | undefined {
   const key = headerIn(headers, 'Idempotency-Key');
   if (key) return { text: key, source: 'key' };
-  const message = headerIn(headers, 'Nats-Msg-Id');
-  // The name of a stream has no spaces.
-  if (message) return { text: `${headers?.[STREAM_HEADER] ?? ''} ${message}`, source: 'message' };
-  const text = namedIn(headers, sender) ?? (sender && attemptIdOf(cluster, sender));
+  const named = namedIn(headers, sender);
+  if (named?.startsWith(STORED)) return { text: named, source: 'message' };
+  // A stream names its calls itself. With its header, an actor has only passed the headers of a stream message on.
+  const message = headers?.[STREAM_HEADER] === undefined && headerIn(headers, 'Nats-Msg-Id');
+  if (message) return { text: ` ${message}`, source: 'message' };
+  const text = named ?? (sender && attemptIdOf(cluster, sender));
   if (text === undefined) return undefined;
   return text.startsWith(REPEATING) ? { text, source: 'sender', uniqueMs: UNIQUE_MS } : { text, source: 'sender' };
 }
@@ -39,7 +43,17 @@ export function callIdOf(cluster: CallReceiver, headers: Headers | undefined, se
 /** Returns the id that a proxy must pass on as `callId`. Undefined for the other ids, which are in headers that it passes on anyway. */
 export function callIdToPassOn(cluster: CallReceiver, headers: Headers | undefined, sender: PID | undefined): string | undefined {
   const id = callIdOf(cluster, headers, sender);
-  return id?.source === 'sender' ? id.text : undefined;
+  return id?.source === 'sender' || (id?.source === 'message' && id.text.startsWith(STORED)) ? id.text : undefined;
+}
+
+/** Returns the `callId` for all deliveries of a stored message. */
+export function storedCallId(name: string): string {
+  return STORED + name;
+}
+
+/** Returns an id that equals no id outside of this scope, and that is kept as long as `id`. */
+export function scopedCallId(scope: string, id: string): string {
+  return `${[STORED, REPEATING].find((mark) => id.startsWith(mark)) ?? ''}${scope} ${id}`;
 }
 
 /** False only with proof that this is the first attempt of its call. Only protogate marks its repetitions. */

@@ -14,6 +14,7 @@ import {
   isCommitted,
   type PartOwner,
   partsOf,
+  storedCallId,
   toGrainError,
 } from '../../cluster/index.ts';
 import { fnv1a32 } from '../../hashing/fnv1a.ts';
@@ -283,8 +284,9 @@ export class NoRemindersError extends ProtogateError {
 /** Sends a tick to its actor. Resolves when the actor has handled it. @throws NoRemindersError; GrainError; the errors of `Cluster.request` */
 export async function remind(cluster: Cluster, tick: Omit<ReminderTick, keyof Message>): Promise<void> {
   const { kind, identity, name, dueAt, id } = tick;
-  const headers = { [NAME]: name, [DUE_AT]: String(dueAt), [ID]: id, 'Idempotency-Key': callKeyOf(tick) };
-  const reply = await cluster.request(identity, kind, reminderMessage(cluster), { headers, timeoutMs: TIMEOUT_MS });
+  const headers = { [NAME]: name, [DUE_AT]: String(dueAt), [ID]: id };
+  const callId = storedCallId(callKeyOf(tick));
+  const reply = await cluster.request(identity, kind, reminderMessage(cluster), { headers, callId, timeoutMs: TIMEOUT_MS });
   const { typeName, data } = reply as EncodedMessage;
   const read = cluster.dialect.grain.readReply(typeName, data);
   if (!('error' in read)) return;

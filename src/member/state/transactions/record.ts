@@ -14,7 +14,11 @@ export interface StoredRecord {
   readonly time?: RecordTime | undefined;
 }
 
-interface Header extends Omit<StoredRecord, 'values'> {
+type Run = [first: number, count: number];
+
+interface Header extends Omit<StoredRecord, 'values' | 'pages'> {
+  /** A list of all numbers would take the room of the state. */
+  readonly pages?: readonly Run[] | undefined;
   /** Missing for one value, so that a person can edit it. */
   readonly sizes?: readonly number[] | undefined;
 }
@@ -24,7 +28,7 @@ export function encodeRecord({ values, receipts, pages = [], time }: StoredRecor
   const only = values.length === 1 ? values[0] : undefined;
   if (only !== undefined && receipts.length + pages.length === 0 && !hasMark(only)) return only;
   const sizes = only === undefined ? values.map(({ length }) => length) : undefined;
-  const header: Header = { time, sizes, pages: pages.length > 0 ? pages : undefined, receipts };
+  const header: Header = { time, sizes, pages: pages.length > 0 ? runsOf(pages) : undefined, receipts };
   return Buffer.concat([Buffer.from(`${MARK}${JSON.stringify(header)}\n`), ...values]);
 }
 
@@ -33,13 +37,14 @@ export function decodeRecord(bytes: Uint8Array, key?: StateKey): StoredRecord {
   if (!hasMark(bytes)) return { values: [bytes], receipts: [] };
   try {
     let end = bytes.indexOf(0x0a) + 1;
-    const { sizes = [bytes.length - end], receipts, ...rest } = JSON.parse(textOf(bytes.subarray(MARK.length, end))) as Header;
+    const { sizes = [bytes.length - end], receipts, pages = [], time } = JSON.parse(textOf(bytes.subarray(MARK.length, end))) as Header;
     const values = sizes.map((size) => {
       end += size;
       return new Uint8Array(bytes.subarray(end - size, end));
     });
     if (end !== bytes.length) throw new Error(`it has ${bytes.length} bytes instead of ${end}`);
-    return { values, receipts: [...receipts], ...rest };
+    const numbers = pages.flatMap(([first, count]) => Array.from({ length: count }, (_, i) => first + i));
+    return { values, receipts: [...receipts], pages: numbers, time };
   } catch (cause) {
     const remedy = 'restore it, or remove its first line';
     throw new ProtogateError('INTERNAL', `the stored record${key === undefined ? '' : ` of ${nameOf(key)}`} is damaged`, { cause, remedy });
@@ -53,6 +58,16 @@ export function decodeRecord(bytes: Uint8Array, key?: StateKey): StoredRecord {
  */
 export function storedValues(bytes: Uint8Array): readonly Uint8Array[] {
   return decodeRecord(bytes).values;
+}
+
+function runsOf(numbers: readonly number[]): Run[] {
+  const runs: Run[] = [];
+  for (const number of numbers) {
+    const last = runs.at(-1);
+    if (last !== undefined && last[0] + last[1] === number) last[1]++;
+    else runs.push([number, 1]);
+  }
+  return runs;
 }
 
 function hasMark(bytes: Uint8Array): boolean {

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type Deferred, deferred } from '../../../common/waiting.ts';
+import { type Deferred, deferred, within } from '../../../common/waiting.ts';
 import { type ClusterInit, codedError, type GrainError, toGrainError } from '../../cluster/index.ts';
 import { MultipleActivations, reportMultipleActivations } from '../../dialects/index.ts';
 import { nameOf } from '../state-key.ts';
@@ -10,6 +10,9 @@ import { type Change, Transaction } from './transaction.ts';
 
 /** After these errors the stored state is unchanged. After any other error it may have changed. */
 const STATE_UNCHANGED = new Set(['TOO_LARGE', 'BAD_REQUEST']);
+
+/** How long `confirmSeen` waits for an exclusive transaction, in ms. That one can itself wait for the result. */
+const MAX_HELD_MS = 5000;
 
 /**
  * The reentrant transaction whose code runs. Nothing else can tell whose change a `set` is. Its first use makes all promises of Node.js 20 slower, so
@@ -169,7 +172,12 @@ export class Transactions {
     const refusal = this.#refusal;
     if (this.holdsChanges) {
       this.#released ??= deferred();
-      await this.#released.promise;
+      const isReleased = this.#released.promise.then(() => true);
+      if (!(await within(isReleased, MAX_HELD_MS)))
+        throw codedError(
+          'UNREACHABLE',
+          `${nameOf(this.#init)} cannot store or confirm its state: another call has changed it, and has not ended`,
+        );
     }
     await this.confirmStored();
     if (this.#refusal !== refusal) throw this.#refusal;
@@ -192,7 +200,7 @@ export class Transactions {
     if (transaction !== this.#exclusive) return;
     transaction.isAborted = true;
     if (!this.holdsChanges) return;
-    const error = codedError('UNREACHABLE', `${nameOf(this.#init)} has undone a change that this call may have seen: call again`);
+    const error = codedError('UNREACHABLE', `${nameOf(this.#init)} has undone a change that this call may have seen`);
     for (const { storage, before } of this.#takeHeld(error).reverse()) storage.current = before;
     for (const each of this.#reentrant) each.error ??= error;
   }
@@ -251,11 +259,10 @@ export class Transactions {
     return [...this.#pending].filter(({ phase }) => phase === 'reentrant');
   }
 
-  /** The transaction of the code that runs. Code that an ended transaction has left behind belongs to none. */
+  /** The transaction of the code that runs. A shared queue can run the code of the exclusive one in the context of any earlier call. */
   get #caller(): Transaction | undefined {
     const own = running.getStore();
-    if (own === undefined) return this.#exclusive;
-    return own.phase !== 'ended' && this.#pending.has(own) ? own : undefined;
+    return own?.phase === 'reentrant' && this.#pending.has(own) ? own : this.#exclusive;
   }
 
   #leave(transaction: Transaction): void {

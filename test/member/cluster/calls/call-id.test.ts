@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { TestCluster } from '../../../../src/kit/testkit/index.ts';
 import { type Context, DeadLetterResponse, EncodedMessage, type Headers } from '../../../../src/member/actor/index.ts';
-import { type CallId, type Cluster, type ClusterKind, callIdOf } from '../../../../src/member/cluster/index.ts';
+import { type CallId, type Cluster, type ClusterKind, callIdOf, storedCallId } from '../../../../src/member/cluster/index.ts';
 import { PubSubAutoRespondBatch, PubSubBatch } from '../../../../src/member/dialects/index.ts';
 import { RequestOrigins } from '../../../../src/member/remote/request-origins.ts';
 
@@ -76,9 +76,13 @@ for (const dialect of ['csharp', 'go'] as const)
       assert.equal((await idOf({ 'Idempotency-Key': '', 'Nats-Msg-Id': '' })).source, 'sender');
     });
 
-    it('differs for the same message id in two streams', async () => {
-      const idIn = (stream: string) => idsOf(identities.here, { 'Nats-Msg-Id': '1', 'protogate-stream': stream });
-      assert.notDeepEqual(await idIn('A'), await idIn('B'));
+    it('of a stream message is not given to the calls of an actor that passes its headers on', async () => {
+      const callId = storedCallId('stream A d 1');
+      seen = [];
+      await cluster.request(identities.there, 'Recorder', MESSAGE, { callId, headers: { 'Nats-Msg-Id': '1', 'protogate-stream': 'A' } });
+      const { id, headers } = seen[0]!;
+      assert.deepEqual(id, { text: callId, source: 'message' });
+      assert.equal(new Set([callId, ...(await idsOf(identities.here, headers)), ...(await idsOf(identities.here, headers))]).size, 3);
     });
 
     it('is given to each message of a topic, and is the same if its batch is sent again', async () => {
