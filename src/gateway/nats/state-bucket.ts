@@ -27,6 +27,8 @@ const DELETE = ['KV-Operation', 'DEL'] as const;
 const EXPECTED = 'Nats-Expected-Last-Subject-Sequence';
 /** Another write that depends on the key is in progress. It can be a confirmation, or fail, so this is not a conflict. */
 const KEY_IS_BUSY = 10164;
+/** Each change of the leader can use up one id. */
+const MAX_ID_ROUNDS = 8;
 /** "stream name already in use with a different configuration", "subjects overlap with an existing stream". */
 const CREATED_CONCURRENTLY = new Set([10058, 10065]);
 
@@ -93,7 +95,7 @@ export class StateBucket {
 
   /** Call it before `read`. A leader that is cut off from the other servers still replies to reads, but cannot complete a write. */
   readonly reachMajority = oncePerTurn(async () => {
-    if (this.#isReplicated && !(await this.#publish(CONFIRMATION_KEY, undefined, [DELETE])))
+    if (this.#isReplicated && (await this.#publish(CONFIRMATION_KEY, undefined, [DELETE])).duplicate)
       throw new Error('the bucket has dropped a write');
   });
 
@@ -115,24 +117,38 @@ export class StateBucket {
   }
 
   /** Stores a value or a delete marker. Returns its revision, or undefined if the key has another revision. 0 = it has no message. */
-  write(key: string, value: Uint8Array | undefined, revision: number): Promise<number | undefined> {
+  async write(key: string, value: Uint8Array | undefined, revision: number): Promise<number | undefined> {
     const headers: Header[] = [[EXPECTED, String(revision)]];
     if (value === undefined) headers.push(DELETE);
     // With replicas, 2.9.20 and earlier compare the revision too early, and store all concurrent writes. They do store an id only once.
-    // Later servers would also remember the id of a refused write. They are recognized by a setting that exists since 2.10.
-    if (revision > 0 && this.#isReplicated && this.#info?.config.compression === undefined)
-      headers.push(['Nats-Msg-Id', `after ${revision}`]);
-    return this.#publishIf(key, value, headers);
+    // Later servers would also remember the id of a refused write.
+    const needsId = revision > 0 && this.#hasOldReplicas;
+    for (let round = 0; round < MAX_ID_ROUNDS; round++) {
+      const id: Header[] = needsId ? [['Nats-Msg-Id', `${key} after ${revision} ${round}`]] : [];
+      const ack = await this.#publishIf(key, value, [...headers, ...id]);
+      if (!ack?.duplicate) return ack?.seq;
+      // A concurrent write has a later revision. Otherwise an earlier leader has given this revision to an earlier state of the key.
+      if (ack.seq > revision) return undefined;
+    }
+    throw new Error('the bucket takes each write for a duplicate');
   }
 
   /** Whether a majority agrees that the key has this revision. Needs `hasConditions`. */
   async holds(key: string, revision: number): Promise<boolean> {
     const headers = [[EXPECTED, String(revision)], [`${EXPECTED}-Subject`, this.#subjectOf(key)], DELETE] as const;
-    return (await this.#publishIf(CONFIRMATION_KEY, undefined, headers)) !== undefined;
+    return (await this.#publishIf(CONFIRMATION_KEY, undefined, headers))?.duplicate === false;
   }
 
   get #isReplicated(): boolean {
     return this.#info?.config.num_replicas !== 1;
+  }
+
+  /**
+   * Replicas before 2.10, recognized by a setting that they lack. After refused writes, they can give one message different revisions. So a new
+   * leader can repeat a revision.
+   */
+  get #hasOldReplicas(): boolean {
+    return this.#isReplicated && this.#info?.config.compression === undefined;
   }
 
   #subjectOf(key: string): string {
@@ -175,7 +191,7 @@ export class StateBucket {
     return id;
   }
 
-  async #publishIf(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<number | undefined> {
+  async #publishIf(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<Ack | undefined> {
     const deadlineMs = performance.now() + this.#timeoutMs;
     for (let failures = 0; ; failures++) {
       try {
@@ -189,8 +205,7 @@ export class StateBucket {
     }
   }
 
-  /** Returns the revision. Undefined if the bucket already has the id in the headers. */
-  async #publish(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<number | undefined> {
+  async #publish(key: string, value: Uint8Array | undefined, headers: readonly Header[]): Promise<Ack> {
     if (this.#wentBack !== undefined) throw this.#wentBack;
     const known = this.#highestRevision;
     const jetstream: JetStreamClient = this.#connection.jetstream(this.#timeoutMs);
@@ -200,10 +215,10 @@ export class StateBucket {
       headers: createHeaders(headers),
     });
     if (!isStored(ack) || ack.stream !== this.#stream) throw new Error('the reply is not an acknowledgement of the bucket');
-    if (ack.duplicate) return undefined;
-    this.#expectAtLeast(known + 1, ack.seq);
+    if (ack.duplicate) return ack;
+    if (!this.#hasOldReplicas) this.#expectAtLeast(known + 1, ack.seq);
     this.#highestRevision = Math.max(this.#highestRevision, ack.seq);
-    return ack.seq;
+    return { seq: ack.seq, duplicate: false };
   }
 
   #expectAtLeast(minimum: number, revision: number): void {
@@ -213,4 +228,6 @@ export class StateBucket {
   }
 }
 
+/** For a duplicate, `seq` is the revision of the message that has the id. */
+type Ack = { readonly seq: number; readonly duplicate: boolean };
 type Header = readonly [name: string, value: string];

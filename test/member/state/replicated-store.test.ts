@@ -8,7 +8,7 @@ import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { NEW } from '../../../src/member/state/index.ts';
+import { formatKey, NEW } from '../../../src/member/state/index.ts';
 import { MemoryLogger } from '../actor/support.ts';
 import { freshKey, storeCompliance } from './compliance.ts';
 import { natsClusterRig } from './rigs.ts';
@@ -42,6 +42,16 @@ test('new buckets and dead-letter streams have three replicas, and the doctor wa
     (findings as Finding[]).map(({ status, title }) => `${status} ${title.split(',')[0]}`),
     ['warning the stream ORDERS has 1 replica', 'warning the stream KV_single has 1 replica'],
   );
+});
+
+test('a save succeeds if an earlier leader has used its revision, as the replicas of 2.9 can', async (t) => {
+  const store = await eventually(() => NatsStore.open({ connection, bucket: 'drift', logger: silentLogger }), PATIENT);
+  t.after(() => store.close());
+  const key = freshKey();
+  const next = (await (await connection.jetstreamManager(5000)).streams.info('KV_drift')).state.last_seq + 2;
+  await connection.jetstream(5000).publish('$KV.drift.other', new Uint8Array(), { msgID: `${formatKey(key, '.')} after ${next} 0` });
+  assert.equal(await store.save(key, new Uint8Array(1), NEW), String(next));
+  await store.save(key, new Uint8Array(2), String(next));
 });
 
 test('a leader without a majority neither loads nor confirms', async (t) => {
