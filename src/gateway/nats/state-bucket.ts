@@ -4,6 +4,7 @@ import type { Logger } from '../../common/logger.ts';
 import { oncePerTurn } from '../../common/once-per-turn.ts';
 import { errorFor } from '../../common/problem.ts';
 import { pause } from '../../common/waiting.ts';
+import { fnv1a32 } from '../../member/hashing/fnv1a.ts';
 import { apiLevelOf, type BucketSettings, bucketConfig, bucketProblem, streamOfBucket } from './bucket-settings.ts';
 import type { NatsConnection } from './client/connection.ts';
 import { isDeleteMarker } from './client/delete-marker.ts';
@@ -124,7 +125,7 @@ export class StateBucket {
     // Later servers would also remember the id of a refused write.
     const needsId = revision > 0 && this.#hasOldReplicas;
     for (let round = 0; round < MAX_ID_ROUNDS; round++) {
-      const id: Header[] = needsId ? [['Nats-Msg-Id', `${key} after ${revision} ${round}`]] : [];
+      const id: Header[] = needsId ? [['Nats-Msg-Id', `${fnv1a32(key)} after ${revision} ${round}`]] : [];
       const ack = await this.#publishIf(key, value, [...headers, ...id]);
       if (!ack?.duplicate) return ack?.seq;
       // A concurrent write has a later revision. Otherwise an earlier leader has given this revision to an earlier state of the key.

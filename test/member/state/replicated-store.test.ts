@@ -8,6 +8,7 @@ import { NatsConnection } from '../../../src/gateway/nats/index.ts';
 import { NatsStore } from '../../../src/gateway/nats/nats-store.ts';
 import { DeadLetterQueue } from '../../../src/gateway/streams/dead-letter-queue.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { fnv1a32 } from '../../../src/member/hashing/fnv1a.ts';
 import { formatKey, NEW } from '../../../src/member/state/index.ts';
 import { MemoryLogger } from '../actor/support.ts';
 import { freshKey, storeCompliance } from './compliance.ts';
@@ -49,7 +50,9 @@ test('a save succeeds if an earlier leader has used its revision, as the replica
   t.after(() => store.close());
   const key = freshKey();
   const next = (await (await connection.jetstreamManager(5000)).streams.info('KV_drift')).state.last_seq + 2;
-  await connection.jetstream(5000).publish('$KV.drift.other', new Uint8Array(), { msgID: `${formatKey(key, '.')} after ${next} 0` });
+  await connection
+    .jetstream(5000)
+    .publish('$KV.drift.other', new Uint8Array(), { msgID: `${fnv1a32(formatKey(key, '.'))} after ${next} 0` });
   assert.equal(await store.save(key, new Uint8Array(1), NEW), String(next));
   await store.save(key, new Uint8Array(2), String(next));
 });
