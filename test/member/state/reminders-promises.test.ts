@@ -327,6 +327,16 @@ describe('a group', { concurrency: true }, () => {
     await eventually(() => kept.ticks.length === 1, { timeoutMs: 60_000 });
   });
 
+  it('is not delayed by a clock that was ahead when it was set', async (t) => {
+    const shop = await openShop(t);
+    const dateNow = shop.clock.dateNow.bind(shop.clock);
+    shop.clock.dateNow = () => dateNow() + DAY;
+    await shop.set({ afterMs: MINUTE });
+    shop.clock.dateNow = dateNow;
+    await shop.advance(HOUR);
+    assert.deepEqual(shop.ticks, [2]);
+  });
+
   it('follows a clock that jumps forward, and is not early after a jump back', async (t) => {
     const shop = await openShop(t);
     const dateNow = shop.clock.dateNow.bind(shop.clock);

@@ -76,6 +76,10 @@ export class ReminderSender {
     for (const [key, tick] of table.reminders) {
       // The others follow when one of these has ended.
       if (this.#sending >= MAX_SENDING) break;
+      const longestMs = Math.max(tick.afterMs ?? Number.POSITIVE_INFINITY, tick.everyMs);
+      // It was set by a clock that was ahead of this one. It must not wait longer than its actor has asked for.
+      if (tick.dueAt - now > longestMs + MIN_PAUSE_MS && !this.#attempts.has(key))
+        this.#attempts.set(key, { tick, failures: 0, nextAt: monotonicNow + longestMs, isHandled: false });
       const attempts = this.#attempts.get(key);
       const leftMs = attempts === undefined ? tick.dueAt - now : attempts.nextAt - monotonicNow;
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs);
