@@ -269,7 +269,7 @@ test('a reply to the sender of an earlier message waits for the store too', asyn
 });
 
 describe('a reentrant call beside one that is not', () => {
-  type Method = (state: StoredState<string>) => Promise<unknown>;
+  type Method = (state: StoredState<string>, ctx: Context) => Promise<unknown>;
 
   /** Starts `reentrant`, and continues it when `exclusive` calls `meanwhile`. Returns the results of both, and the stored state. */
   async function race(
@@ -282,9 +282,9 @@ describe('a reentrant call beside one that is not', () => {
       static override readonly reentrant = ['current'];
       readonly #state = new StoredState(this, { initial: '' });
 
-      async current() {
+      async current(_: unknown, ctx: Context) {
         await resumed.promise;
-        await reentrant(this.#state);
+        await reentrant(this.#state, ctx);
         return {};
       }
       async increment() {
@@ -343,6 +343,21 @@ describe('a reentrant call beside one that is not', () => {
         .then(() => flushed.promise),
     );
     assert.deepEqual(results, ['UNREACHABLE', 'OK', 'e']);
+  });
+
+  test('if the other call is undone, its early reply and its later `flush` fail', async (t) => {
+    const undone = (state: StoredState<string>, meanwhile: () => Promise<void>) =>
+      Promise.resolve(state.set('e')).then(meanwhile).then(refuse);
+    const replied = await race(t, async (_, ctx) => ctx.respond(new EncodedMessage('hello.Total', new Uint8Array())), undone);
+    assert.deepEqual(replied.results, ['UNREACHABLE', 'NO', '']);
+    let hasActed = false;
+    const act: Method = async (state) => {
+      state.set('r');
+      await eventually(() => state.value === '');
+      await state.flush();
+      hasActed = true;
+    };
+    assert.deepEqual([...(await race(t, act, undone)).results, hasActed], ['UNREACHABLE', 'NO', '', false]);
   });
 
   test('if it only reads, it gets no receipt', async (t) => {

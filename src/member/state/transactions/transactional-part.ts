@@ -268,6 +268,11 @@ class TransactionContext extends CallContext {
     const [transaction, outputs] = [this.#transaction, this.#outputs];
     const { transactions } = this.#part;
     if (transaction.phase === 'ended') return;
+    // Its reply can rest on the changes of the exclusive transaction, which may still be undone.
+    if (transaction.phase === 'reentrant' && transactions.holdsChanges) {
+      this.inner.reenterAfter(Promise.resolve(), () => this.end());
+      return;
+    }
     if (outputs.length === 0 && !transaction.isWriter && !transactions.holdsChanges) {
       transactions.drop(transaction);
       this.#ended.resolve();

@@ -159,6 +159,8 @@ export class Transactions {
     const caller = this.#caller;
     if (caller === this.#exclusive) this.#release();
     try {
+      // Its changes were undone.
+      if (caller?.error !== undefined) throw caller.error;
       await this.confirmSeen();
     } catch (error) {
       // The method learns of the refusal, and can continue with the stored state.
