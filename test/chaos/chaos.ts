@@ -131,6 +131,7 @@ async function judge(rounds: readonly Round[], folder: string, { say }: ChaosOpt
     }
   }
   const counts = PROBLEMS.map((problem) => `${failures.filter((problems) => problems.includes(problem)).length} ${problem}`);
-  const total = `${failures.length} of ${countOf(rounds)} histories fail (${callCount} calls, ${rounds.length} faults)`;
+  const checked = rounds.flatMap(({ workloads }) => workloads).length;
+  const total = `${failures.length} of ${checked} histories fail (${countOf(rounds)} count; ${callCount} calls, ${rounds.length} faults)`;
   return { failed: failures.length, figures: `${total}: ${counts.join(', ')}` };
 }
