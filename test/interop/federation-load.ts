@@ -3,14 +3,13 @@ import { toError } from '../../src/common/errors.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
 import { elapse } from '../elapse.ts';
 import { type ClusterPair, inParallel, PATIENCE } from './hybrid-system.ts';
+import { maxResendsIn } from './resends.ts';
 
 /** The load uses new identities all the time, and each of them several times. */
 const CALLS_PER_IDENTITY = 10;
 /** Calls for each pair of clusters that `next` waits for. */
 const CALLS_PER_STEP = 35;
 const PAUSE_MS = process.env['SOAK_SECONDS'] === undefined ? 250 : 20;
-/** After this time without a reply, the libraries of the callers can send a call again. */
-const RESEND_MS = 5000;
 
 /** A call that adds 1 to a counter. */
 interface LoadCall {
@@ -66,15 +65,16 @@ export class Load {
     await inParallel(this.#counters.length, 20, async (index) => {
       const { pair, identity, calls } = this.#counters[index]!;
       const finalValue = await pair.home.valueOf(identity);
-      const history = `${pair.caller.name} -> ${pair.home.name}, ${identity}: ${JSON.stringify(calls)}, finally ${finalValue}`;
+      // The report of a run shows only the beginning of a long line.
+      const history = [`${pair.caller.name} -> ${pair.home.name}, ${identity}`, ...calls.map((call) => JSON.stringify(call))].join('\n');
       let [min, max] = [0, 0];
       for (const { value, durationMs } of calls) {
-        max += 1 + Math.floor(durationMs / RESEND_MS);
+        max += 1 + maxResendsIn(durationMs);
         if (value === undefined) continue;
-        assert.ok(value > min && value <= max, history);
+        assert.ok(value > min && value <= max, `${value} after ${durationMs} ms, expected ${min + 1} to ${max}: ${history}`);
         min = max = value;
       }
-      assert.ok(finalValue >= min && finalValue <= max, history);
+      assert.ok(finalValue >= min && finalValue <= max, `finally ${finalValue}, expected ${min} to ${max}: ${history}`);
     });
   }
 

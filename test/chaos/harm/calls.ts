@@ -1,5 +1,6 @@
 import { toError } from '../../../src/common/errors.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { maxResendsIn } from '../../interop/resends.ts';
 import { CLUSTERS, type ClusterName } from './parts.ts';
 
 /** Counters per cluster that are called at the same time. Each has one call in flight. */
@@ -8,8 +9,6 @@ const COUNTERS = 60;
 const CALLS_PER_COUNTER = 100;
 /** How often an actor may handle one call: the libraries send it again when a member or a gateway is lost. */
 const MAX_RESENT = 4;
-/** After this time without a reply, the libraries can send a call again. */
-const RESEND_MS = 5000;
 
 export interface Caller {
   readonly name: string;
@@ -131,7 +130,7 @@ export class Calls {
     counter.busySince = startedAt;
     const result = await caller.add(home, identity).catch(toError);
     this.count++;
-    counter.unsure += Math.floor((Date.now() - startedAt) / RESEND_MS);
+    counter.unsure += maxResendsIn(Date.now() - startedAt);
     if (result instanceof Error) {
       counter.unsure++;
       this.lost.push({ startedAt, caller, home, identity, reason: result.message });
