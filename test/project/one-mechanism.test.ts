@@ -13,6 +13,7 @@ const MECHANISMS: readonly (readonly [use: string, copy: RegExp, ...owners: stri
   ['Listeners', /new Set<\(.*\) => void>/, 'common/listeners.ts'],
   ['backoffMs', /\* 2 \*\* [a-z(]|\* 2 \*\* (this|Math)\./, 'common/backoff.ts'],
   ['limited', /new Throttle\(|#is\w*Logged\b/, 'common/limited.ts', 'common/console-logger.ts'],
+  ['withHeader', /\{ \.\.\.[\w.]*[hH]eaders, \[/],
   ['CallPath', /new ObservedCall\(/, 'gateway/calls/call-path.ts'],
   ['KindCatalog', /\.withShortName\(/, 'gateway/clusters/kind-catalog.ts'],
   // Only the dialer installs the check of outgoing subjects and headers, so nothing else may connect or write.

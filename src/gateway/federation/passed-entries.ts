@@ -1,5 +1,5 @@
 import { ProtogateError } from '../../common/errors.ts';
-import type { Headers } from '../../member/actor/index.ts';
+import { type Headers, withHeader } from '../../member/actor/index.ts';
 
 /**
  * Every forwarded message has this header. It lists the entries of `federation` and `programs` that have forwarded the message.
@@ -21,7 +21,7 @@ export class ForwardingLoop extends ProtogateError {}
 export function withPassedEntry(headers: Headers | undefined, entry: string): Headers {
   const passed = headers?.[PASSED];
   // In Node.js 20, the copy is ten times slower if this property follows the spread.
-  if (passed === undefined) return { [PASSED]: entry, ...headers };
+  if (passed === undefined) return withHeader(headers, PASSED, entry);
   const list = passed.slice(0, MAX_LENGTH);
   // Names can contain the separator, so the list is not split.
   if (passed.length > MAX_LENGTH || `${SEPARATOR}${list}${SEPARATOR}`.includes(`${SEPARATOR}${entry}${SEPARATOR}`))
@@ -29,5 +29,5 @@ export function withPassedEntry(headers: Headers | undefined, entry: string): He
       'NO_SUCH_KIND',
       `gateways forward messages in a loop, because of these entries in federation or programs: ${list}. Remove one of the entries, or change its target`,
     );
-  return { ...headers, [PASSED]: `${list}${SEPARATOR}${entry}` };
+  return withHeader(headers, PASSED, `${list}${SEPARATOR}${entry}`);
 }

@@ -14,6 +14,14 @@ export function headersError(headers: Headers | undefined): ProtogateError | und
   return undefined;
 }
 
+/** Returns a copy in which this header has this value. */
+export function withHeader(headers: Headers | undefined, name: string, value: string): Headers {
+  // The spread comes last (rule 12 of the hot path), so it can overwrite the value.
+  const copy = { [name]: value, ...headers };
+  copy[name] = value;
+  return copy;
+}
+
 /** A message that can contain data from other nodes, NATS or HTTP. */
 export abstract class SizedMessage {
   abstract readonly memory: MessageMemory;

@@ -18,6 +18,7 @@ export {
   messageOf,
   SizedMessage,
   senderOf,
+  withHeader,
 } from './envelope.ts';
 export { EventStream } from './event-stream.ts';
 export { newThrottle, type ShouldThrottle, type ThrottleOptions, type ThrottleValve } from './event-throttle.ts';

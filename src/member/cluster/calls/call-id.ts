@@ -1,4 +1,4 @@
-import type { ActorSystem, Headers, PID } from '../../actor/index.ts';
+import { type ActorSystem, type Headers, type PID, withHeader } from '../../actor/index.ts';
 import { hasSecretForm } from '../../remote/replies.ts';
 import { processName, REPEATING, UNIQUE_MS } from '../../remote/request-origins.ts';
 
@@ -74,7 +74,7 @@ export function attemptIdOf({ system }: CallReceiver, { id, origin, requestId }:
  * does not give the id to its own calls.
  */
 export function withCallId(headers: Headers | undefined, id: string, sender: PID | undefined): Headers {
-  return { ...headers, [CALL_HEADER]: prefixFor(sender) + id };
+  return withHeader(headers, CALL_HEADER, prefixFor(sender) + id);
 }
 
 function namedIn(headers: Headers | undefined, sender: PID | undefined): string | undefined {

@@ -2,7 +2,7 @@ import { isNotApplied, notApplied, ProtogateError, toError } from '../../../comm
 import { onceAborted, pause, within } from '../../../common/waiting.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { Timer } from '../../actor/clock.ts';
-import { EncodedMessage, type Headers, headersError, MessageEnvelope, messageOf } from '../../actor/envelope.ts';
+import { EncodedMessage, type Headers, headersError, MessageEnvelope, messageOf, withHeader } from '../../actor/envelope.ts';
 import type { PendingReply } from '../../actor/future.ts';
 import type { PID } from '../../actor/pid.ts';
 import { type Activation, type ActivationFinder, type Dialect, type LookupResult, lookupError } from '../../dialects/index.ts';
@@ -133,7 +133,8 @@ class ClusterRequest implements PendingReply {
     this.message = message;
     this.call = call;
     this.options = options;
-    this.headers = options.resend === false ? { ...options.headers, [RESEND_HEADER]: 'false' } : options.headers && { ...options.headers };
+    this.headers =
+      options.resend === false ? withHeader(options.headers, RESEND_HEADER, 'false') : options.headers && { ...options.headers };
     this.callId = options.callId;
     this.deadline = deadline;
     this.actorDeadline = actorDeadline;
@@ -336,8 +337,8 @@ export class ClusterRequests {
     request.sender = sender;
     if (request.recheckAt !== NEVER) this.#scheduleSweep();
     const { timeoutHeader } = options;
-    const copy = timeoutHeader === undefined ? headers && { ...headers } : withTimeLeft(headers, timeoutHeader, leftMs);
-    const sent = callId === undefined ? copy : withCallId(copy, callId, sender);
+    const named = callId === undefined ? headers && { ...headers } : withCallId(headers, callId, sender);
+    const sent = timeoutHeader === undefined ? named : withTimeLeft(named, timeoutHeader, leftMs);
     registry.get(pid).sendUserMessage(pid, new MessageEnvelope(message, sender, sent));
   }
 
@@ -431,7 +432,7 @@ export class ClusterRequests {
 }
 
 function withTimeLeft(headers: Headers | undefined, name: string, leftMs: number): Headers {
-  return { ...headers, [name]: `${Math.max(1, Math.floor(leftMs))}ms` };
+  return withHeader(headers, name, `${Math.max(1, Math.floor(leftMs))}ms`);
 }
 
 function notStrings(identity: unknown, kind: unknown): ProtogateError {
