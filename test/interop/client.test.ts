@@ -7,6 +7,7 @@ import { eventually, type GatewayProcess, type Peer, skipWithout } from '../../s
 import { EncodedMessage } from '../../src/member/actor/index.ts';
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
+import { chooseSome } from '../chosen.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 
@@ -15,8 +16,11 @@ const FREEZE_MS = 10_500;
 const PATIENT = { timeoutMs: 60_000 };
 const IDENTITIES = Array.from({ length: 30 }, (_, i) => `${i}`);
 
-for (const lookup of ['identity', 'storage'])
-  describe(`a client of a C# cluster with the lookup ${lookup}`, { skip: skipWithout('csharp') }, () => {
+const LOOKUPS = ['identity', 'storage'];
+const leftOut = chooseSome(1, LOOKUPS);
+
+for (const lookup of LOOKUPS)
+  describe(`a client of a C# cluster with the lookup ${lookup}`, { skip: skipWithout('csharp') || leftOut(lookup) }, () => {
     let rig: Rig;
     let peers: readonly [Peer, Peer];
     let gateway: GatewayProcess;

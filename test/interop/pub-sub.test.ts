@@ -6,6 +6,7 @@ import { Cluster, type ClusterKind, type SubscriberStore } from '../../src/membe
 import { type LookupName, PubSubBatch, SubscribeRequest, type Subscriber } from '../../src/member/dialects/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { DEFAULT_FRAME_LIMITS, encodeBatch, encodeConnectRequest, OutgoingEnvelope } from '../../src/member/wire/index.ts';
+import { chooseSome } from '../chosen.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
 import { openRaw } from '../member/remote/raw-peer.ts';
 import { unexpectedErrorsOf } from './peer-log.ts';
@@ -44,9 +45,14 @@ const variants: readonly { kind: PeerKind; lookup?: LookupName; flags: readonly 
   { kind: 'go-s', flags: ['--ttl', '15s'] },
 ];
 
+const lookupLeftOut = chooseSome(1, ['partition-activator', 'partition-identity']);
+const goLeftOut = chooseSome(1, ['go-p', 'go-s']);
+
 for (const { kind, lookup, flags } of variants) {
   const name = lookup ?? kind;
-  describe(`topics in a cluster with two ${kind} members, ${name}`, { skip: skipWithout(kind) }, () => {
+  describe(`topics in a cluster with two ${kind} members, ${name}`, {
+    skip: skipWithout(kind) || lookupLeftOut(lookup) || goLeftOut(kind),
+  }, () => {
     let server: ConsulServer;
     let peers: Peer[];
     let addresses: string[];

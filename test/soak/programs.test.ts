@@ -11,10 +11,10 @@ import { Rig } from '../gateway/rig.ts';
 import { addressesIn } from '../interop/hybrid-system.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
-const [CALLS, IDENTITIES] = IS_SOAK ? [100_000, 1000] : [2000, 20];
+const [CALLS, IDENTITIES] = IS_SOAK ? [100_000, 1000] : [1000, 10];
 /** Each round kills a gateway, the program and the NATS server. */
 const ROUNDS = IS_SOAK ? 5 : 1;
-const WORKERS = IS_SOAK ? 16 : 6;
+const WORKERS = IS_SOAK ? 16 : 3;
 const PATIENCE = { timeoutMs: 120_000 };
 const TARGETS = ['gateway', 'program', 'server'] as const;
 type Target = (typeof TARGETS)[number];

@@ -14,6 +14,7 @@ import { type Caller, Load } from './load.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
 const REQUESTS_PER_SECOND = process.env['SOAK_SECONDS'] === undefined ? 100 : 500;
+const IDENTITIES = process.env['SOAK_SECONDS'] === undefined ? 300 : 1000;
 /** Duration of each phase of steady load in ms. */
 const PHASE_MS = Math.min(Number(process.env['SOAK_SECONDS'] ?? 1), 60) * 1000;
 /** Members need 10 to 20 s to detect that a member was killed. On a busy machine, they need minutes. */
@@ -53,8 +54,8 @@ export function matrix(name: VariantName): void {
       assert.deepEqual(await fixture.overlaps(0), []);
     });
 
-    it('1,000 identities are distributed exactly as the owner hash defines', async (t) => {
-      const identities = names('spread', 1000);
+    it(`${IDENTITIES} identities are distributed exactly as the owner hash defines`, async (t) => {
+      const identities = names('spread', IDENTITIES);
       const [peer] = fixture.peers as [Peer];
       const members = fixture.caller.members.map(({ id, host, port, kinds }) => ({ id, host, port, kinds }));
       const algorithm = { 'partition-activator': 'RendezvousFast', 'partition-identity': 'MemberHashRing', disthash: 'rendezvous' };

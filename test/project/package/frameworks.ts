@@ -5,27 +5,20 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { lastLine } from '../../../demo/python.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
-import { chooseSome } from '../../chosen.ts';
 import type { ProjectWithPackage } from './installed-package.ts';
-
-/** Only a complete run of `npm test` sets this variable. It leaves out the tests that take long. */
-const isCompleteRun = process.env['TEST_SEED'] !== undefined;
-
-const leftOut = chooseSome(1, ['NestJS', 'Jest']);
 
 /** Runs the NestJS example with Vitest, and tests of a grain with Jest. */
 export async function testFrameworks(context: TestContext, project: ProjectWithPackage): Promise<void> {
+  // Only a complete run of `npm test` sets this variable.
+  if (process.env['TEST_SEED'] !== undefined) return context.skip('takes long: run this file alone, or npm run soak');
   const folder = join(project.folder, 'nestjs');
   cpSync(join(PACKAGE_FOLDER, 'examples/nestjs'), folder, { recursive: true });
   const { dependencies, devDependencies, ...manifest } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   // The project around the example already has the other packages.
   const { protogate: _, '@bufbuild/protobuf': __, ...others } = dependencies;
   const { typescript, vitest, '@nestjs/testing': testing } = devDependencies;
-  const compilers = isCompleteRun ? {} : { typescript, '@swc/core': '1', '@swc/jest': '0.2', 'ts-jest': '29', '@types/jest': '30' };
-  const installed = {
-    ...(!leftOut('NestJS') && { ...others, vitest, '@nestjs/testing': testing }),
-    ...(!leftOut('Jest') && { jest: '30', ...compilers }),
-  };
+  const compilers = { typescript, '@swc/core': '1', '@swc/jest': '0.2', 'ts-jest': '29', '@types/jest': '30' };
+  const installed = { ...others, vitest, '@nestjs/testing': testing, jest: '30', ...compilers };
   project.write('nestjs/package.json', JSON.stringify({ ...manifest, dependencies: installed }));
   const options = { cwd: folder, encoding: 'utf8', stdio: 'pipe' } as const;
   try {
@@ -37,7 +30,7 @@ export async function testFrameworks(context: TestContext, project: ProjectWithP
     return context.skip(`NestJS, Vitest or Jest cannot be installed: ${lastLine(error)}`);
   }
 
-  await context.test('the NestJS example', { skip: leftOut('NestJS') }, () => {
+  await context.test('the NestJS example', () => {
     const main = join(project.package, 'dist/cli/main.js');
     chmodSync(project.write('node_modules/.bin/protogate', `#!/bin/sh\nexec '${process.execPath}' '${main}' "$@"`), 0o755);
     execFileSync('npm', ['test'], options);
@@ -52,7 +45,7 @@ export async function testFrameworks(context: TestContext, project: ProjectWithP
     assert.doesNotMatch(stderr, /open handle|did not exit/);
   };
 
-  await context.test('Jest with ES modules', { skip: leftOut('Jest') }, () => {
+  await context.test('Jest with ES modules', () => {
     project.write('nestjs/modules/hello.test.js', helloTest('../../gen-js/hello_grain.js'));
     jest('modules', { transform: {} }, '--experimental-vm-modules');
   });
@@ -60,7 +53,7 @@ export async function testFrameworks(context: TestContext, project: ProjectWithP
   const [settings = ''] =
     /(?<=```json\n)\{\n {2}"transform"[^`]+/.exec(readFileSync(join(PACKAGE_FOLDER, 'docs/bundlers.md'), 'utf8')) ?? [];
   for (const compiler of ['ts-jest', '@swc/jest'])
-    await context.test(`Jest with CommonJS and ${compiler}`, { skip: isCompleteRun && 'takes long: run this file alone' }, () => {
+    await context.test(`Jest with CommonJS and ${compiler}`, () => {
       project.protogate('gen', project.schema, '--out', 'nestjs/commonjs/gen', '--import-extension', 'none');
       project.write('nestjs/commonjs/package.json', '{ "type": "commonjs" }');
       const compilerOptions = {

@@ -152,8 +152,9 @@ it('no message type fills the memory or the log, or stops the event loop', async
     1,
     ports.flatMap(({ dialect, senders }) => (dialect === 'classic' ? [] : Object.keys(senders).map((sender) => `${dialect} ${sender}`))),
   );
+  const isOtherThird = chooseSome(1, [0, 1, 2]);
   const rows: Row[] = [
-    ...ports.flatMap(rowsOf).filter(({ sender }) => !leftOut(sender)),
+    ...ports.flatMap(rowsOf).filter(({ sender }, index) => !leftOut(sender) && !isOtherThird(index % 3)),
     { type: 'call', sender: 'NATS', fields: CALL_PARTS, flood: (parts, seed) => callOverNats(nats, seed, MAX_NAME_BYTES, COUNT, parts) },
     {
       ...{ type: 'call', sender: 'HTTP', fields: CALL_PARTS },
