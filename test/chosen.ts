@@ -1,4 +1,4 @@
-import { seededRandom } from '../src/kit/testkit/index.ts';
+import { createHash } from 'node:crypto';
 
 /**
  * Chooses the values for this run, if the tests with the other values only make the same checks with a similar peer or setting. Only a
@@ -8,7 +8,8 @@ import { seededRandom } from '../src/kit/testkit/index.ts';
 export function chooseSome<T>(count: number, values: readonly T[]): (value: unknown) => string | false {
   const seed = process.env['TEST_SEED'];
   if (seed === undefined) return () => false;
-  const start = Math.floor(seededRandom(Number(seed))() * values.length);
+  // Choices among different values are independent, so each combination has a seed. Files with the same values make the same choice.
+  const start = createHash('sha256').update(`${seed} ${values}`).digest().readUInt32BE() % values.length;
   const chosen = new Set(Array.from({ length: count }, (_, i) => values[(start + i) % values.length]));
   return (value) =>
     values.includes(value as T) &&
