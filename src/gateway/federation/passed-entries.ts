@@ -20,7 +20,6 @@ export class ForwardingLoop extends ProtogateError {}
  */
 export function withPassedEntry(headers: Headers | undefined, entry: string): Headers {
   const passed = headers?.[PASSED];
-  // In Node.js 20, the copy is ten times slower if this property follows the spread.
   if (passed === undefined) return withHeader(headers, PASSED, entry);
   const list = passed.slice(0, MAX_LENGTH);
   // Names can contain the separator, so the list is not split.

@@ -45,5 +45,6 @@ export { ClientsOnly } from './placement/lookup-choice.ts';
 export { BatchingProducer, type BatchingProducerOptions, type PublishingErrorDecision } from './pub-sub/batching-producer.ts';
 export { PubSub, type SubscriberHandler, type Subscription } from './pub-sub/pub-sub.ts';
 export type { SubscriberStore } from './pub-sub/subscriber-store.ts';
+export { END_OF_BATCH } from './pub-sub/subscribing-actor.ts';
 export { NO_TOPIC_HOSTS } from './pub-sub/topic-hosts.ts';
 export { ReadinessChanged } from './role.ts';

@@ -370,6 +370,147 @@ describe('a reentrant call beside one that is not', () => {
   });
 });
 
+describe('a reentrant call that has not ended', () => {
+  const KEY = { kind: 'Counter', identity: 'a' };
+  const withKey = (key: string) => ({ headers: { 'Idempotency-Key': key } });
+
+  /** `increment` is reentrant, and adds 1 after `resumed`. `reset` runs `exclusive`. A caller would send a call again only after 5 s. */
+  async function open(t: TestContext, exclusive: (state: StoredState<number>, ctx: Context) => unknown = () => {}) {
+    const [started, resumed] = [deferred(), deferred()];
+    class Slow extends CounterGrainBase {
+      static override readonly reentrant = ['increment'];
+      readonly #state = new StoredState(this, { initial: 0 });
+
+      async increment() {
+        started.resolve();
+        await resumed.promise;
+        this.#state.set(this.#state.value + 1);
+        return this.current();
+      }
+      async reset(_: unknown, ctx: Context) {
+        await exclusive(this.#state, ctx);
+      }
+      current() {
+        return { value: BigInt(this.#state.value) };
+      }
+    }
+    const store = new WatchedStore();
+    const warnings: string[] = [];
+    const logger = { ...silentLogger, child: () => logger, warn: (_: unknown, text?: string) => void warnings.push(String(text)) };
+    const members = new TestCluster({ dialect: 'go', kinds: [Slow.kind], store, logger });
+    t.after(() => members.close());
+    const cluster = await members.join();
+    await cluster.pubSub.subscribe('news', KEY);
+    const index = CounterGrainBase.service.methods.findIndex(({ name }) => name === 'Increment');
+    /** Publishes a call of `increment`. */
+    const publish = async () => {
+      await cluster.pubSub.publishBatch('news', [new EncodedMessage(cluster.dialect.grain.callTypeName!, Uint8Array.of(0x08, index))]);
+      await started.promise;
+    };
+    return { client: CounterClient.of(cluster, 'a', { timeoutMs: 4900 }), store, warnings, publish, started, resumed };
+  }
+
+  for (const end of ['a conflict', 'a stop']) {
+    test(`its repetition gets the reply after ${end}`, async (t) => {
+      const { client, store, started, resumed } = await open(t, (_, ctx) => end === 'a stop' && ctx.poison(ctx.self));
+      const replies = Promise.all([client.increment({}, withKey('k')), client.increment({}, withKey('k'))]);
+      await started.promise;
+      await client.reset();
+      if (end === 'a conflict') await store.memory.save(KEY, Buffer.from('0'), NEW);
+      await quiet();
+      resumed.resolve();
+      assert.deepEqual(
+        (await replies).map(({ value }) => value),
+        [1n, 1n],
+      );
+    });
+  }
+
+  test('its batch of a topic is confirmed only when its change is stored', async (t) => {
+    const { client, store, publish, resumed } = await open(t);
+    await publish();
+    await client.current();
+    store.around = (request, name) => (name === 'save' && store.counts.save === 1 ? Promise.reject(new Error('no reply')) : request());
+    resumed.resolve();
+    await eventually(async () => assert.deepEqual(await storedTexts(store, KEY), ['1']));
+  });
+
+  test('if it has no sender, the log says that it has failed', async (t) => {
+    const { client, warnings, publish, resumed } = await open(t, (state) => {
+      state.set(-1);
+      throw new GrainError('NO', 'refused');
+    });
+    await publish();
+    await assert.rejects(client.reset(), { reason: 'NO' });
+    resumed.resolve();
+    await eventually(() => warnings.includes('a message without a sender could not be handled'));
+  });
+});
+
+test('`flush` after the reply of a reentrant method does not store half of another call', async (t) => {
+  const resumed = deferred();
+  class Early extends CounterGrainBase {
+    static override readonly reentrant = ['current'];
+    readonly #state = new StoredState(this, { initial: '' });
+
+    async current(_: unknown, ctx: Context) {
+      ctx.respond(new EncodedMessage('hello.Total', new Uint8Array()));
+      await resumed.promise;
+      await this.#state.flush();
+      return {};
+    }
+    async increment(): Promise<never> {
+      this.#state.set('half');
+      resumed.resolve();
+      await quiet();
+      throw new GrainError('NO', 'refused');
+    }
+    reset() {}
+  }
+  const store = new WatchedStore();
+  const members = new TestCluster({ dialect: 'go', kinds: [Early.kind], store, logger: silentLogger });
+  t.after(() => members.close());
+  const client = CounterClient.of(await members.join(), 'a', { timeoutMs: 60_000 });
+  await client.current();
+  await assert.rejects(client.increment({}), { reason: 'NO' });
+  assert.equal(store.counts.save, 0);
+});
+
+test('a repetition gets its reply while a reentrant call moves the receipts to a page', async (t) => {
+  const [resumed, saved] = [deferred(), deferred()];
+  class Paging extends CounterGrainBase {
+    static override readonly reentrant = ['reset'];
+    readonly #state = new StoredState(this, { initial: 0 });
+
+    async reset() {
+      await resumed.promise;
+      await this.#state.save(0).finally(saved.resolve);
+    }
+    increment() {
+      this.#state.set(this.#state.value + 1);
+      return this.current();
+    }
+    current() {
+      return { value: BigInt(this.#state.value) };
+    }
+  }
+  const store = new WatchedStore();
+  const members = new TestCluster({ dialect: 'go', kinds: [Paging.kind], store, logger: silentLogger });
+  t.after(() => members.close());
+  const client = CounterClient.of(await members.join(), 'a', { timeoutMs: 60_000 });
+  const increment = (key: number) => client.increment({}, { headers: { 'Idempotency-Key': String(key) } });
+  for (let key = 1; key <= 40; key++) await increment(key);
+  const paging = client.reset();
+  await client.current();
+  store.around = (request) => {
+    store.around = (later) => later();
+    resumed.resolve();
+    return saved.promise.then(request);
+  };
+  assert.equal((await increment(40)).value, 40n);
+  await paging;
+});
+
 describe('an actor without generated code', () => {
   type Handler = (state: StoredState<number>, message: string, timers: Timers) => unknown;
 

@@ -4,10 +4,13 @@ import type { VirtualActor } from '../activations/kind.ts';
 import { callIdOf } from '../calls/call-id.ts';
 import type { BatchReader } from './batch-reader.ts';
 
-/** Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. */
 class EndOfBatch {}
 
-const END_OF_BATCH = new EndOfBatch();
+/**
+ * Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. An actor with stored parts holds it back
+ * until also the reentrant ones have ended.
+ */
+export const END_OF_BATCH = new EndOfBatch();
 const PUBLISHED = new PublishResponse();
 
 /**

@@ -83,7 +83,11 @@ export abstract class Storage<V = unknown> {
     const key = this.receipts.find(id);
     if (key === undefined) return undefined;
     const withoutReply = { id, request, until: 0, reply: null };
-    return this.loadRecord(key).then((record) => record?.receipts.findLast((receipt) => receipt.id === id) ?? withoutReply);
+    return this.loadRecord(key).then((record) => {
+      const found = record?.receipts.findLast((receipt) => receipt.id === id);
+      // A commit of a reentrant call can have moved it to another key meanwhile.
+      return found ?? (this.receipts.find(id) === key ? undefined : this.receiptOf(id, request)) ?? withoutReply;
+    });
   }
 
   /** Removes what has expired. Called when the activation ends. */

@@ -22,6 +22,7 @@ import {
   type ClusterInit,
   COMMITTED,
   callIdOf,
+  END_OF_BATCH,
   type GrainError,
   type PartOwner,
   partsOf,
@@ -45,6 +46,10 @@ export class TransactionalPart implements ActorPart {
   readonly transactions: Transactions;
   /** Resolves when the call has its result. Only for reentrant calls: the mailbox keeps the repetitions of the others back. */
   #running: Map<string, Promise<void>> | undefined;
+  /** Those of `#running` that have no sender, and have come since the last end of a batch of a topic. */
+  #batch: Set<Promise<void>> | undefined;
+  /** Messages that wait for reentrant calls. */
+  #postponed: Set<unknown> | undefined;
 
   /** The one that all stored parts of an activation share. */
   static of(init: ClusterInit): TransactionalPart {
@@ -63,7 +68,12 @@ export class TransactionalPart implements ActorPart {
     const call = id && callOf(id, this.#contentOf(message));
     const key = call && call.id + call.request;
     const running = key && this.#running?.get(key);
-    if (running) return inner.reenterAfter(running, () => this.intercept(inner, handle));
+    if (running) return this.#postpone(inner, running, () => this.intercept(inner, handle));
+    if (message === END_OF_BATCH && this.#batch?.size) {
+      const handled = Promise.all(this.#batch);
+      this.#batch = undefined;
+      return this.#postpone(inner, handled, () => handle(inner));
+    }
     const transaction = transactions.begin(call);
     const ctx = new TransactionContext(inner as ReceiverContext, this, transaction);
     try {
@@ -76,7 +86,7 @@ export class TransactionalPart implements ActorPart {
     } finally {
       if (ctx.continues) {
         transactions.suspend(transaction);
-        if (key !== undefined) this.#noteRunning(key, ctx.ended);
+        if (key !== undefined) this.#noteRunning(key, ctx);
       } else {
         ctx.end();
         // Reads do not wait here, so they can share a confirmation.
@@ -90,6 +100,12 @@ export class TransactionalPart implements ActorPart {
     return this.transactions.confirmStored();
   }
 
+  /** An actor that stops or restarts drops its continuations. So their messages return to the mailbox, and their senders get a reply. */
+  end(): void {
+    for (const envelope of this.#postponed ?? []) this.init.cluster.system.root.send(this.init.self, envelope);
+    this.#postponed = undefined;
+  }
+
   /** After a conflict, also a call that has only waited here needs its id: it can repeat a call that another activation has applied. */
   onUndelivered(envelope: unknown): boolean {
     if (this.transactions.failure?.reason !== 'STATE_CONFLICT') return false;
@@ -98,12 +114,26 @@ export class TransactionalPart implements ActorPart {
     return !(message instanceof Touch) && this.#serialize(message) !== undefined && sendAgain(this.init, envelope);
   }
 
-  #noteRunning(key: string, ended: Promise<void>): void {
+  #postpone(ctx: Context, until: Promise<unknown>, resume: () => void | Promise<void>): void {
+    const envelope = ctx.messageOrEnvelope;
+    this.#postponed ??= new Set();
+    this.#postponed.add(envelope);
+    ctx.reenterAfter(until, () => {
+      this.#postponed?.delete(envelope);
+      return resume();
+    });
+  }
+
+  #noteRunning(key: string, { ended, sender }: TransactionContext): void {
+    const running = ended.then(() => {
+      this.#running?.delete(key);
+      this.#batch?.delete(running);
+    });
     this.#running ??= new Map();
-    this.#running.set(
-      key,
-      ended.then(() => void this.#running?.delete(key)),
-    );
+    this.#running.set(key, running);
+    if (sender !== undefined) return;
+    this.#batch ??= new Set();
+    this.#batch.add(running);
   }
 
   async #repeat(ctx: Context, recalled: Promise<StoredReply | undefined>, handle: Handler): Promise<void> {
@@ -275,6 +305,7 @@ class TransactionContext extends CallContext {
     }
     if (outputs.length === 0 && !transaction.isWriter && !transactions.holdsChanges) {
       transactions.drop(transaction);
+      if (transaction.error !== undefined && this.sender === undefined) this.#refuse(transaction.error);
       this.#ended.resolve();
       return;
     }

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { isThenable } from '../../../common/thenable.ts';
 import { type Deferred, deferred, within } from '../../../common/waiting.ts';
 import { type ClusterInit, codedError, type GrainError, toGrainError } from '../../cluster/index.ts';
 import { MultipleActivations, reportMultipleActivations } from '../../dialects/index.ts';
@@ -49,6 +50,8 @@ export class Transactions {
   /** The transactions without a result. */
   readonly #pending = new Set<Transaction>();
   #exclusive: Transaction | undefined;
+  /** The transactions whose reentrant method has not returned. It can continue after its reply, and it can have no caller. */
+  #unreturned: Set<Transaction> | undefined;
   /** The changes that can still be undone: those of the exclusive transaction, and those that others have made on top of them. */
   readonly #held: Change[] = [];
   /** Settles when they are released or undone. Exists only while somebody waits. */
@@ -87,7 +90,13 @@ export class Transactions {
 
   /** Runs code that can continue while other messages are handled. Its changes belong to this transaction. */
   runAs<T>(transaction: Transaction, code: () => T): T {
-    return running.run(transaction, code);
+    const result = running.run(transaction, code);
+    if (!isThenable(result) || this.#unreturned?.has(transaction)) return result;
+    this.#unreturned ??= new Set();
+    this.#unreturned.add(transaction);
+    const onReturn = () => this.#unreturned?.delete(transaction);
+    result.then(onReturn, onReturn);
+    return result;
   }
 
   /** Call it when no other transaction is exclusive. */
@@ -264,6 +273,7 @@ export class Transactions {
   /** The transaction of the code that runs. A shared queue can run the code of the exclusive one in the context of any earlier call. */
   get #caller(): Transaction | undefined {
     const own = running.getStore();
+    if (own?.phase === 'ended' && this.#unreturned?.has(own)) return undefined;
     return own?.phase === 'reentrant' && this.#pending.has(own) ? own : this.#exclusive;
   }
 
