@@ -374,24 +374,30 @@ describe('a reentrant call that has not ended', () => {
   const KEY = { kind: 'Counter', identity: 'a' };
   const withKey = (key: string) => ({ headers: { 'Idempotency-Key': key } });
 
-  /** `increment` is reentrant, and adds 1 after `resumed`. `reset` runs `exclusive`. A caller would send a call again only after 5 s. */
-  async function open(t: TestContext, exclusive: (state: StoredState<number>, ctx: Context) => unknown = () => {}) {
+  /**
+   * `increment` is reentrant, and adds 1 after `resumed`. `reset` runs `exclusive`. Other messages restart the actor. A caller would send a call
+   * again only after 5 s.
+   */
+  async function open(t: TestContext, exclusive: (state: StoredState<number>, ctx: Context) => unknown = () => {}, isRead = false) {
     const [started, resumed] = [deferred(), deferred()];
     class Slow extends CounterGrainBase {
       static override readonly reentrant = ['increment'];
       readonly #state = new StoredState(this, { initial: 0 });
 
-      async increment() {
+      increment() {
         started.resolve();
-        await resumed.promise;
-        this.#state.set(this.#state.value + 1);
-        return this.current();
+        const work = () => resumed.promise.then(() => isRead || this.#state.set(this.#state.value + 1)).then(() => this.current());
+        // biome-ignore lint/suspicious/noThenProperty: query builders start their work for each call of `then`
+        return { then: (...callbacks: []) => work().then(...callbacks) } as unknown as ReturnType<typeof work>;
       }
       async reset(_: unknown, ctx: Context) {
         await exclusive(this.#state, ctx);
       }
       current() {
         return { value: BigInt(this.#state.value) };
+      }
+      override onReceive({ message }: Context) {
+        if (message instanceof EncodedMessage) throw new Error('a bug');
       }
     }
     const store = new WatchedStore();
@@ -401,13 +407,18 @@ describe('a reentrant call that has not ended', () => {
     t.after(() => members.close());
     const cluster = await members.join();
     await cluster.pubSub.subscribe('news', KEY);
-    const index = CounterGrainBase.service.methods.findIndex(({ name }) => name === 'Increment');
-    /** Publishes a call of `increment`. */
-    const publish = async () => {
-      await cluster.pubSub.publishBatch('news', [new EncodedMessage(cluster.dialect.grain.callTypeName!, Uint8Array.of(0x08, index))]);
-      await started.promise;
+    const callOf = (method: string) => {
+      const index = CounterGrainBase.service.methods.findIndex(({ name }) => name === method);
+      return new EncodedMessage(
+        index < 0 ? 'google.protobuf.Empty' : cluster.dialect.grain.callTypeName!,
+        Uint8Array.of(0x08, index & 127),
+      );
     };
-    return { client: CounterClient.of(cluster, 'a', { timeoutMs: 4900 }), store, warnings, publish, started, resumed };
+    const publish = (...methods: string[]) => cluster.pubSub.publishBatch('news', methods.map(callOf)).then(() => started.promise);
+    const send = async (method: string) => cluster.system.root.send((await cluster.get(KEY.identity, KEY.kind)).pid!, callOf(method));
+    const untilStored = (text: string) => eventually(async () => assert.deepEqual(await storedTexts(store, KEY), [text]));
+    const client = CounterClient.of(cluster, 'a', { timeoutMs: 4900 });
+    return { client, store, warnings, publish, send, untilStored, started, resumed };
   }
 
   for (const end of ['a conflict', 'a stop']) {
@@ -427,12 +438,42 @@ describe('a reentrant call that has not ended', () => {
   }
 
   test('its batch of a topic is confirmed only when its change is stored', async (t) => {
-    const { client, store, publish, resumed } = await open(t);
-    await publish();
+    const { client, store, publish, untilStored, resumed } = await open(t);
+    await publish('Increment');
     await client.current();
     store.around = (request, name) => (name === 'save' && store.counts.save === 1 ? Promise.reject(new Error('no reply')) : request());
     resumed.resolve();
-    await eventually(async () => assert.deepEqual(await storedTexts(store, KEY), ['1']));
+    await untilStored('1');
+  });
+
+  test('its batch of a topic is not confirmed by an outdated activation', async (t) => {
+    const { client, store, publish, untilStored, resumed } = await open(t, (state) => state.value === 0 || state.set(0), true);
+    await client.current();
+    await store.memory.save(KEY, Buffer.from('1'), NEW);
+    await publish('Reset', 'Increment');
+    await quiet();
+    resumed.resolve();
+    await untilStored('0');
+  });
+
+  test('if it has no sender, its change is stored before the actor restarts', async (t) => {
+    const { publish, untilStored, resumed } = await open(t);
+    await publish('Increment', 'Unknown');
+    await quiet();
+    resumed.resolve();
+    await untilStored('1');
+  });
+
+  test('if it has no sender and no id, the log says that its change is undone', async (t) => {
+    const { client, warnings, send, resumed } = await open(t, async (state) => {
+      state.set(-1);
+      resumed.resolve();
+      await eventually(() => state.value === 0);
+      throw new GrainError('NO', 'refused');
+    });
+    await send('Increment');
+    await assert.rejects(client.reset(), { reason: 'NO' });
+    assert.ok(warnings.includes('a change was not stored'), String(warnings));
   });
 
   test('if it has no sender, the log says that it has failed', async (t) => {
@@ -440,7 +481,7 @@ describe('a reentrant call that has not ended', () => {
       state.set(-1);
       throw new GrainError('NO', 'refused');
     });
-    await publish();
+    await publish('Increment');
     await assert.rejects(client.reset(), { reason: 'NO' });
     resumed.resolve();
     await eventually(() => warnings.includes('a message without a sender could not be handled'));

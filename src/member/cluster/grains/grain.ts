@@ -316,7 +316,11 @@ class GrainActor implements VirtualActor {
 
   /** A method of its own, so that other calls need no closure. */
   #callReentrant(ctx: Context, handler: AnyMethod, request: Message, own: Context): ReturnType<AnyMethod> {
-    return runReentrant(ctx, () => handler.call(this.#grain, request, own));
+    return runReentrant(ctx, () => {
+      const result = handler.call(this.#grain, request, own);
+      // Some thenables start their work again for each call of `then`.
+      return isThenable(result) ? Promise.resolve(result) : result;
+    });
   }
 
   #fail(ctx: Context, error: unknown): void {

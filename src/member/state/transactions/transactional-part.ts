@@ -31,7 +31,7 @@ import {
   sendAgain,
 } from '../../cluster/index.ts';
 import { isPendingRequest } from '../../remote/guard.ts';
-import { callOf, methodContent, type StoredReply, storedReplyOf } from './receipts.ts';
+import { type Call, callOf, methodContent, type StoredReply, storedReplyOf } from './receipts.ts';
 import type { Transaction } from './transaction.ts';
 import { Transactions } from './transactions.ts';
 
@@ -39,6 +39,8 @@ import { Transactions } from './transactions.ts';
 const MAX_PENDING = 1024;
 
 type Handler = (ctx: Context) => void | Promise<void>;
+
+const keyOf = ({ id, request }: Call) => id + request;
 
 /** Makes each message of an actor with stored parts a transaction. */
 export class TransactionalPart implements ActorPart {
@@ -61,19 +63,20 @@ export class TransactionalPart implements ActorPart {
     this.transactions = new Transactions(this.init);
   }
 
-  async intercept(inner: Context, handle: Handler): Promise<void> {
-    const { transactions } = this;
-    const { headers, message, sender } = inner;
+  intercept(ctx: Context, handle: Handler): void | Promise<void> {
+    const { headers, message, sender } = ctx;
     const id = callIdOf(this.init.cluster, headers, sender);
     const call = id && callOf(id, this.#contentOf(message));
-    const key = call && call.id + call.request;
-    const running = key && this.#running?.get(key);
-    if (running) return this.#postpone(inner, running, () => this.intercept(inner, handle));
-    if (message === END_OF_BATCH && this.#batch?.size) {
-      const handled = Promise.all(this.#batch);
-      this.#batch = undefined;
-      return this.#postpone(inner, handled, () => handle(inner));
-    }
+    const running = call && this.#running?.get(keyOf(call));
+    if (running) return this.#postpone(ctx, running, () => this.intercept(ctx, handle));
+    if (message !== END_OF_BATCH || !this.#batch?.size) return this.#transact(ctx, handle, call);
+    this.#postpone(ctx, Promise.all(this.#batch), () => this.#transact(ctx, handle, call));
+    this.#batch = undefined;
+  }
+
+  async #transact(inner: Context, handle: Handler, call: Call | undefined): Promise<void> {
+    const { transactions } = this;
+    const { message } = inner;
     const transaction = transactions.begin(call);
     const ctx = new TransactionContext(inner as ReceiverContext, this, transaction);
     try {
@@ -86,7 +89,7 @@ export class TransactionalPart implements ActorPart {
     } finally {
       if (ctx.continues) {
         transactions.suspend(transaction);
-        if (key !== undefined) this.#noteRunning(key, ctx);
+        if (call !== undefined) this.#noteRunning(keyOf(call), ctx);
       } else {
         ctx.end();
         // Reads do not wait here, so they can share a confirmation.
@@ -207,7 +210,15 @@ class TransactionContext extends CallContext {
   }
 
   [REENTRANT]<T>(code: () => T): T {
-    return this.#part.transactions.runAs(this.#transaction, code);
+    const { transactions } = this.#part;
+    const result = transactions.runAs(this.#transaction, code);
+    if (!(result instanceof Promise)) return result;
+    const hasSender = this.sender !== undefined;
+    void transactions.untilReturn(this.#transaction, result).then(() => {
+      // No reply ends this transaction. The last continuation only waits for the method, and is dropped if the actor stops or restarts.
+      if (!hasSender && this.#continuations <= 1) this.end();
+    });
+    return result;
   }
 
   [ABORT](): void {
@@ -264,7 +275,7 @@ class TransactionContext extends CallContext {
       if (!this.continues) this.end();
       this.#part.transactions.commitInBackground();
     };
-    const pending = this.#transaction.phase === 'reentrant' ? this[REENTRANT](callback) : callback();
+    const pending = this.#transaction.phase === 'reentrant' ? this.#part.transactions.runAs(this.#transaction, callback) : callback();
     return isThenable(pending) ? Promise.resolve(pending).then(after) : after();
   }
 

@@ -1,5 +1,4 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { isThenable } from '../../../common/thenable.ts';
 import { type Deferred, deferred, within } from '../../../common/waiting.ts';
 import { type ClusterInit, codedError, type GrainError, toGrainError } from '../../cluster/index.ts';
 import { MultipleActivations, reportMultipleActivations } from '../../dialects/index.ts';
@@ -90,13 +89,15 @@ export class Transactions {
 
   /** Runs code that can continue while other messages are handled. Its changes belong to this transaction. */
   runAs<T>(transaction: Transaction, code: () => T): T {
-    const result = running.run(transaction, code);
-    if (!isThenable(result) || this.#unreturned?.has(transaction)) return result;
+    return running.run(transaction, code);
+  }
+
+  /** Until the reentrant method has returned, its changes belong to no other transaction. Never rejects. */
+  async untilReturn(transaction: Transaction, method: Promise<unknown>): Promise<void> {
     this.#unreturned ??= new Set();
     this.#unreturned.add(transaction);
-    const onReturn = () => this.#unreturned?.delete(transaction);
-    result.then(onReturn, onReturn);
-    return result;
+    await method.catch(() => {});
+    this.#unreturned.delete(transaction);
   }
 
   /** Call it when no other transaction is exclusive. */
@@ -212,6 +213,7 @@ export class Transactions {
     transaction.isAborted = true;
     if (!this.holdsChanges) return;
     const error = codedError('UNREACHABLE', `${nameOf(this.#init)} has undone a change that this call may have seen`);
+    if (this.#held.some(({ owner }) => owner === undefined)) this.#logLoss(error);
     for (const { storage, before } of this.#takeHeld(error).reverse()) storage.current = before;
     for (const each of this.#reentrant) each.error ??= error;
   }
@@ -367,9 +369,13 @@ export class Transactions {
       transaction.released = transaction.released.filter((change) => !dropped.has(change));
       transaction.isWriter = transaction.isApplied;
     }
+    if (this.#pending.size === 0) this.#logLoss(error);
+  }
+
+  /** For a change that no caller waits for. */
+  #logLoss(err: GrainError): void {
     const { cluster, kind, identity } = this.#init;
-    if (this.#pending.size === 0)
-      cluster.system.limited('change refused', kind)?.warn({ kind, identity, err: error }, 'a change was not stored');
+    cluster.system.limited('change refused', kind)?.warn({ kind, identity, err }, 'a change was not stored');
   }
 
   /** After a read without a reply from the store, the memory is as good as before. */
