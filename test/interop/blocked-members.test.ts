@@ -25,6 +25,10 @@ async function listedBy(peer: Peer): Promise<string[]> {
   return (await peer.call<{ members: { id: string }[] }>('members')).members.map(({ id }) => id).sort();
 }
 
+async function countHealthy(consulUrl: string): Promise<number> {
+  return ((await (await fetch(`${consulUrl}/v1/health/service/blocked?passing`)).json()) as unknown[]).length;
+}
+
 /** Go members block a member that stops sending heartbeats, and do not notify it (cluster.md §2.5). */
 describe('members that Go members have blocked', { concurrency: true }, () => {
   for (const kind of ['go-p', 'go-s'] as const) {
@@ -34,10 +38,13 @@ describe('members that Go members have blocked', { concurrency: true }, () => {
       const [healthy, blocked] = [await join('30s'), await join('3s')];
       const { memberId } = await blocked.ready;
       for (const peer of [healthy, blocked]) await eventually(async () => (await listedBy(peer)).length === 2, TIMEOUT);
-      blocked.process.signal('SIGSTOP');
-      await eventually(async () => !(await listedBy(healthy)).includes(memberId), TIMEOUT);
-      blocked.process.signal('SIGCONT');
-      await eventually(async () => !(await listedBy(blocked)).includes(memberId), TIMEOUT);
+      // It learns of its absence only from a query that is open while its TTL expires. Otherwise it renews the TTL first, and is frozen again.
+      await eventually(async () => {
+        blocked.process.signal('SIGSTOP');
+        await eventually(async () => (await countHealthy(url)) === 1 && !(await listedBy(healthy)).includes(memberId), TIMEOUT);
+        blocked.process.signal('SIGCONT');
+        await eventually(async () => !(await listedBy(blocked)).includes(memberId), { timeoutMs: 5000 });
+      }, TIMEOUT);
 
       const newMember = new Cluster({ dialect: 'go', cluster: 'blocked', provider: consul({ url }), types: HELLO_TYPES });
       t.after(() => newMember.leave());
