@@ -16,7 +16,7 @@ export function headersError(headers: Headers | undefined): ProtogateError | und
 
 /** Returns a copy in which this header has this value. */
 export function withHeader(headers: Headers | undefined, name: string, value: string): Headers {
-  // The spread comes last (rule 12 of the hot path), so it can overwrite the value.
+  // The spread comes last (rule 12 of the hot path). It may copy an old value of this header, so the value is set again.
   const copy = { [name]: value, ...headers };
   copy[name] = value;
   return copy;

@@ -7,8 +7,8 @@ import type { BatchReader } from './batch-reader.ts';
 class EndOfBatch {}
 
 /**
- * Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. An actor with stored parts holds it back
- * until also the reentrant ones have ended.
+ * Marks the end of a batch in the mailbox. When it arrives, all messages of the batch have been handled. In an actor with stored parts, it also
+ * waits for the reentrant ones.
  */
 export const END_OF_BATCH = new EndOfBatch();
 const PUBLISHED = new PublishResponse();

@@ -48,7 +48,7 @@ export class TransactionalPart implements ActorPart {
   readonly transactions: Transactions;
   /** Resolves when the call has its result. Only for reentrant calls: the mailbox keeps the repetitions of the others back. */
   #running: Map<string, Promise<void>> | undefined;
-  /** Those of `#running` that have no sender, and have come since the last end of a batch of a topic. */
+  /** The calls in `#running` that the next `END_OF_BATCH` waits for: those without a sender. */
   #batch: Set<Promise<void>> | undefined;
   /** Messages that wait for reentrant calls. */
   #postponed: Set<unknown> | undefined;
