@@ -36,20 +36,20 @@ export class Departures {
   #isLostByDirectory(call: FailedCall): boolean {
     if (call.caller.program !== 'csharp identity' || !call.error.includes('TimeoutException')) return false;
     // The lookup ends after 5 s. A call to an actor that does not reply has the same error, but at its deadline of 20 s.
-    if (call.endedMs - call.startedMs > 10_000) return false;
+    if (call.durationMs > 10_000) return false;
     return this.#during(call).some(({ member, listed }) => member.program !== 'gateway' && directoryNode(call, listed) === member.address);
   }
 
   #describe(call: FailedCall): string {
-    const { caller, identity, error, startedMs, endedMs } = call;
+    const { caller, identity, error, startedMs, durationMs } = call;
     const leaving = this.#during(call).map(
       (one) => `${one.member.program} began to leave after ${Math.round(one.startedMs - startedMs)} ms`,
     );
-    return [`${caller.program} called ${identity}`, ...leaving, `after ${Math.round(endedMs - startedMs)} ms: ${error}`].join('; ');
+    return [`${caller.program} called ${identity}`, ...leaving, `after ${Math.round(durationMs)} ms: ${error}`].join('; ');
   }
 
   #during(call: FailedCall): Departure[] {
-    return this.#all.filter(({ startedMs, endedMs }) => startedMs < call.endedMs && call.startedMs < endedMs);
+    return this.#all.filter(({ startedMs, endedMs }) => startedMs < call.startedMs + call.durationMs && call.startedMs < endedMs);
   }
 }
 

@@ -9,7 +9,7 @@ export interface FailedCall {
   readonly error: string;
   /** In ms of `performance.now`. */
   readonly startedMs: number;
-  readonly endedMs: number;
+  readonly durationMs: number;
 }
 
 /** Starts calls at a fixed rate, from each caller in turn. It does not wait for replies, so a slow cluster gets the same load. */
@@ -51,7 +51,7 @@ export class Load {
     const call = caller
       .call(identity)
       .catch(({ message, cause = '' }) => {
-        this.failures.push({ caller, identity, error: `${message} ${cause}`, startedMs, endedMs: performance.now() });
+        this.failures.push({ caller, identity, error: `${message} ${cause}`, startedMs, durationMs: performance.now() - startedMs });
       })
       .finally(() => {
         inFlight.delete(call);

@@ -11,6 +11,7 @@ export interface Failure {
   readonly identity: string;
   /** Time of the request in ms. */
   readonly at: number;
+  readonly durationMs: number;
   readonly error: string;
 }
 
@@ -67,14 +68,17 @@ export class Load {
     const identity = n % 10 === 9 ? `${this.#prefix}-new-${n}` : `${this.#prefix}-${(n * 7919) % IDENTITIES}`;
     const at = Date.now();
     const began = performance.now();
+    const elapsedMs = () => Math.round(performance.now() - began);
     const request: Promise<void> = caller
       .ask(identity)
       .then((answer) => {
         if (!answer.endsWith(` received ${identity}`)) throw new Error(`answered ${answer}`);
         this.answered++;
-        this.#slowest.set(caller.name, Math.max(this.#slowest.get(caller.name) ?? 0, Math.round(performance.now() - began)));
+        this.#slowest.set(caller.name, Math.max(this.#slowest.get(caller.name) ?? 0, elapsedMs()));
       })
-      .catch((error: Error) => void this.failures.push({ caller: caller.name, identity, at, error: error.message }))
+      .catch(
+        (error: Error) => void this.failures.push({ caller: caller.name, identity, at, durationMs: elapsedMs(), error: error.message }),
+      )
       .finally(() => this.#pending.delete(request));
     this.#pending.add(request);
   }
