@@ -57,8 +57,8 @@ export class Fence {
   #reports = new Map<string, Report>();
   /** Ids of the members that do not know the question. They log each one as a dead letter. */
   readonly #others = new Set<string>();
-  /** In ms of `performance.now`. */
-  #allowedUntil = 0;
+  /** The last round without an objection: the state of the renewal then, and until when it allows actors, in ms of `performance.now`. */
+  #allowed: { readonly state: Renewal['state']; readonly until: number } | undefined;
   #reason: string | undefined;
 
   constructor(deps: FenceDeps) {
@@ -109,10 +109,12 @@ export class Fence {
     if (state === 'confirmed' || !suspension.isMember()) return;
     const objection = this.#objection(self, others, state);
     if (objection === undefined) {
-      this.#allowedUntil = startedAt + ALLOWED_MS;
+      this.#allowed = { state, until: startedAt + ALLOWED_MS };
       return this.#set(undefined);
     }
-    const isTooLate = performance.now() + PAUSE_MS + ROUND_MS >= Math.max(expiresAt, this.#allowedUntil);
+    // While the renewal was only unconfirmed, a member that reached the provider was no objection. So such a round proves nothing now.
+    const allowedUntil = state === 'failed' && this.#allowed?.state !== 'failed' ? 0 : (this.#allowed?.until ?? 0);
+    const isTooLate = performance.now() + PAUSE_MS + ROUND_MS >= Math.max(expiresAt, allowedUntil);
     if (isTooLate || [...this.#reports.values()].includes('removed')) this.#set(`it cannot renew its registration, and ${objection}`);
   }
 
