@@ -140,7 +140,7 @@ describe('a call from Go to an actor with stored state', { skip: skipWithout('go
     await cluster.join();
     peer = await Peer.start({ kind: 'go-s', cluster: 'steps', consulUrl: server.url, flags: ['--ttl', '15s'] });
     await peer.ready;
-    await eventually(() => peer.call('where', { kind: 'Steps', identity: 'first' }), TIMEOUT);
+    await eventually(async () => (await peer.call('where', { kind: 'Steps', identity: 'first' })) !== null, TIMEOUT);
   });
   after(async () => {
     await peer.kill9();

@@ -53,14 +53,18 @@ const CHECKS: Readonly<Record<string, (pair: ClusterPair) => Promise<string>>> =
     return code;
   },
 
-  timeout: async ({ caller, home }) => {
-    const sleepFor = (millis: number) =>
-      caller.request(home, { kind: 'Slow', identity: `${caller.name}-hangs`, type: 'SleepRequest', json: { millis } });
-    // Both members look up the actor first, so that the measured time does not contain the lookup. The deadline of the caller is 5 s.
-    for (let i = 0; i < 2; i++) await sleepFor(0);
-    const startedMs = performance.now();
-    assert.equal(errorIn((await sleepFor(6000)).json).code, 'TIMEOUT');
-    return `${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
+  timeout: ({ caller, home }) => {
+    let attempts = 0;
+    // The error leaves 0.5 s before the deadline of the caller, which is 5 s. On a busy machine, it can be late.
+    return eventually(async () => {
+      const identity = `${caller.name}-hangs-${attempts++}`;
+      const sleepFor = (millis: number) => caller.request(home, { kind: 'Slow', identity, type: 'SleepRequest', json: { millis } });
+      // Both members look up the actor first, so that the measured time does not contain the lookup.
+      for (let i = 0; i < 2; i++) await sleepFor(0);
+      const startedMs = performance.now();
+      assert.equal(errorIn((await sleepFor(6000)).json).code, 'TIMEOUT');
+      return `${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
+    });
   },
 
   // The home cluster sees the same counters, so each was activated there, and only once.

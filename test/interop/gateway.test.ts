@@ -200,6 +200,8 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
       // Keep this call short. While activations move, a C# member activates no actor until its busy actors have finished.
       ['Slow', 'x', 'Sleep', { millis: 1500 }, { 'Grain-Timeout': '200ms' }, 'TIMEOUT', /./],
     ];
+    // A call whose deadline passes during its lookup has another error.
+    assert.equal((await ask(group, 'Slow', 'x', 'Sleep', { millis: 0 })).code, 'OK');
     for (const [kind, identity, method, body, extra, code, text] of cases) {
       const answer = await ask(group, kind, identity, method, body, extra);
       assert.equal(answer.code, code, `${kind} ${method} ${JSON.stringify(extra)}: ${answer.text}`);

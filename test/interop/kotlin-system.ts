@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { formatSubject } from '../../src/gateway/nats/index.ts';
 import { availablePeers, eventually, type GatewayProcess, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { natsHeaders, Rig } from '../gateway/rig.ts';
+import { addressesIn, PATIENCE } from './hybrid-system.ts';
 import { KotlinNode, type Producer } from './kotlin/kotlin-node.ts';
 
 /** Kinds of Kotlin nodes. The method and the type of its argument must match proto/hello.proto of interop/kotlin. */
@@ -161,12 +162,14 @@ export class KotlinSystem {
     return `${this.#gateway.addresses.memberships['kotlin']}${this.#connection}`;
   }
 
-  /** Stops the gateway with SIGTERM, and starts it again on the same ports. */
+  /** Stops the gateway with SIGTERM, and starts it again on the same ports. Resolves when the members list it. */
   async restartGateway(): Promise<void> {
     const { memberships } = this.#gateway.addresses;
     await this.#gateway.stop();
     this.#gateway = await this.#rig.gatewayProcess(configOf(this.#rig, [...this.members.keys()], memberships));
     this.#connection = '#2';
+    for (const [name, member] of this.members)
+      await eventually(async () => (await addressesIn(member)).includes(memberships[name]!), PATIENCE);
   }
 
   /** Publishes a call to a Kotlin actor over NATS, without a reply. */

@@ -112,12 +112,15 @@ describe('a member does not register', { concurrency: true }, () => {
   for (const kind of ['csharp', 'go-p', 'go-s'] as const) {
     it(`if a ${kind} member cannot connect to it`, { skip: skipWithout(kind) }, async (t) => {
       const server = await ConsulServer.start();
-      const peer = await Peer.start({ kind, cluster: 'unreachable', consulUrl: server.url, kinds: ['Hello'] });
+      const flags = kind === 'csharp' ? [] : ['--ttl', '15s'];
+      const peer = await Peer.start({ kind, cluster: 'unreachable', consulUrl: server.url, kinds: ['Hello'], flags });
       t.after(async () => {
         await peer.stop();
         await server.stop();
       });
       const { address } = await peer.ready;
+      // Go registers in the background.
+      await eventually(async () => (await peer.call<{ members: unknown[] }>('members')).members.length === 1);
       const unreachable = new Cluster({
         dialect: kind === 'csharp' ? 'csharp' : 'go',
         cluster: 'unreachable',

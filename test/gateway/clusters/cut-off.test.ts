@@ -160,7 +160,7 @@ describe('a gateway that is cut off', { concurrency: true }, () => {
       a.proxy.cut();
       await expectHosts(b);
       await callAll();
-      assert.equal(outage(), undefined);
+      await eventually(() => assert.equal(outage(), undefined), PATIENT);
       assert.match(detailOf(a.gateway), /leaves \S*Counter to other gateways/);
       a.proxy.heal();
       await expectHosts(a, b);

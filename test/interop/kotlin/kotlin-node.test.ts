@@ -110,10 +110,10 @@ describe('a simulated Kotlin node', () => {
   test('connects to the URI, but uses the whole address string as the key', async (context) => {
     const [caller, called] = [await start(context), await start(context)];
     called.spawn('counter', Counter);
-    const ask = (address: string) => caller.ask(address, 'counter', 'hello.Add', { delta: 1 }, { timeoutMs: 300 });
+    const ask = (address: string, timeoutMs = 15_000) => caller.ask(address, 'counter', 'hello.Add', { delta: 1 }, { timeoutMs });
     assert.deepEqual(await ask(called.address), { typeName: 'hello.Total', data: { value: 1 } });
     const again = await restart(context, called);
-    await eventually(() => assert.rejects(ask(again.address), /timeout/));
+    await eventually(() => assert.rejects(ask(again.address, 300), /timeout/));
     assert.deepEqual(await ask(`${again.address}#2`), { typeName: 'hello.Total', data: { value: 1 } });
     assert.deepEqual([...caller.dials.values()], [1, 1]);
     assert.deepEqual([...again.addressesSeen], [caller.address]);
@@ -149,11 +149,11 @@ describe('a simulated Kotlin node', () => {
       throw new Error('broken');
     };
     const [caller, node] = [await start(context), await start(context, { kinds: { Broken, Counter } })];
-    const spawn = (kind: string) =>
-      caller.ask(node.address, 'activator', 'remote.ActorPidRequest', { kind, name: 'a' }, { timeoutMs: 300 });
-    assert.equal((await spawn('Counter')).typeName, 'remote.ActorPidResponse');
-    await assert.rejects(spawn('Broken'), /timeout/);
-    await assert.rejects(spawn('Unknown'), /timeout/);
+    const spawn = (kind: string, timeoutMs: number) =>
+      caller.ask(node.address, 'activator', 'remote.ActorPidRequest', { kind, name: 'a' }, { timeoutMs });
+    assert.equal((await spawn('Counter', 15_000)).typeName, 'remote.ActorPidResponse');
+    await assert.rejects(spawn('Broken', 300), /timeout/);
+    await assert.rejects(spawn('Unknown', 300), /timeout/);
     assert.deepEqual(node.spawned, [{ kind: 'Counter', name: 'a', id: '$1' }]);
     assert.deepEqual(node.failedStreams, []);
   });

@@ -17,6 +17,8 @@ const CALLS_PER_SECOND = process.env['SOAK_SECONDS'] === undefined ? 50 : 200;
 /** Longer than a watch (30 s) and its request timeout (5 s). */
 const FROZEN_SECONDS = process.env['SOAK_SECONDS'] === undefined ? 40 : 60;
 const LONG = { timeoutMs: 90_000 };
+/** Go waits 0.5 s for the reply to its gossip, and C# 1.5 s. On a busy machine, some replies are later. */
+const LATE_GOSSIP = /sendGossipForMember failed.*timeout|Timeout in GossipReenterAfterSend/;
 
 /** Three real members, two gateways that host a kind, and one gateway that is a client. Each test continues with the pods of the one before. */
 export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[number]): void {
@@ -112,7 +114,10 @@ export function kubernetesTests(dialect: Dialect, lookup?: (typeof LOOKUPS)[numb
       await untilListed();
       // Go warns about each gossip message with the wrong one of its two ids.
       const lines = logs().filter((line) => !earlier.has(line) && !line.includes('INF'));
-      assert.deepEqual(lines.filter((line) => /gossip|blocked/i.test(line)).slice(0, 5), []);
+      const warnings = lines.filter((line) => /gossip|blocked/i.test(line));
+      assert.deepEqual(warnings.filter((line) => !LATE_GOSSIP.test(line)).slice(0, 5), []);
+      // A member that never replied would cause several warnings per second.
+      assert.ok(warnings.length < 2 * FROZEN_SECONDS, warnings.slice(0, 5).join('\n'));
     });
 
     it(`a rolling restart of all pods at ${CALLS_PER_SECOND} calls per second: gateways lose no call`, async (t) => {

@@ -39,13 +39,16 @@ export async function natsRig(options: Partial<NatsStoreOptions> = {}): Promise<
 /** Three servers. Each store uses another one. */
 export async function natsClusterRig(): Promise<StoreRig & { readonly servers: readonly NatsServer[] }> {
   const servers = await startCluster();
-  const stores = servers.map(({ url }) => new NatsStore({ url, bucket: 'state', replicas: 3, timeoutMs: 3000, logger: silentLogger }));
+  const open = (timeoutMs: number) =>
+    servers.map(({ url }) => new NatsStore({ url, bucket: 'state', replicas: 3, timeoutMs, logger: silentLogger }));
+  // A server does not reply to a request that arrives before there is a leader.
+  const [probes, stores] = [open(3000), open(TIMEOUT_MS)];
   const close = async () => {
-    for (const store of stores) store.close();
+    for (const store of [...probes, ...stores]) store.close();
     await Promise.all(servers.map((server) => server.stop()));
   };
   try {
-    for (const store of stores) await eventually(() => store.load(freshKey()).then(() => true), { timeoutMs: TIMEOUT_MS });
+    for (const store of probes) await eventually(() => store.load(freshKey()).then(() => true), { timeoutMs: TIMEOUT_MS });
     return { store: stores[0]!, other: stores[1]!, servers, maxStateBytes: 1024 ** 2 - 256, close };
   } catch (error) {
     await close();

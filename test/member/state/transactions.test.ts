@@ -199,7 +199,8 @@ for (const [name, kind] of KINDS)
 test('reads that wait together share a confirmation, and so do reentrant changes', async (t) => {
   const { store, one } = await split(t, counter(STYLES.set, true));
   await one.read('a');
-  store.around = (request) => work().then(request);
+  // Longer than the pause of the dispatcher after a slow turn.
+  store.around = (request) => quiet().then(request);
   store.counts = { load: 0, save: 0, delete: 0 };
   await Promise.all(Array.from({ length: 30 }, () => one.read('a')));
   const sums = await Promise.all(Array.from({ length: 30 }, () => one.add('a', 1)));

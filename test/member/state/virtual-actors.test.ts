@@ -51,8 +51,8 @@ describe('virtual actors with state, in a cluster of TypeScript members', () => 
     const found = new Map<string, PID>();
     for (const name of NAMES) {
       for (const { cluster } of members) {
-        const { pid } = await cluster.get(name, 'Person');
-        assert.ok(pid !== undefined, `${name} has an activation`);
+        // A lookup has one second, as in C#.
+        const pid = await eventually(async () => (await cluster.get(name, 'Person')).pid ?? false, LIMIT);
         assert.ok(found.get(name)?.equals(pid) ?? true, `all members return the same ${name}`);
         found.set(name, pid);
       }
