@@ -4,6 +4,7 @@ import { ConsulServer, eventually, Peer, type PeerKind, skipWithout } from '../.
 import { Cluster } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
+import { freezeUntilBlocked, listedBy } from './freeze-go.ts';
 import { HostProcess } from './host-process.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -21,30 +22,15 @@ async function startCluster(t: TestContext, kind: PeerKind) {
   return { url: server.url, join };
 }
 
-async function listedBy(peer: Peer): Promise<string[]> {
-  return (await peer.call<{ members: { id: string }[] }>('members')).members.map(({ id }) => id).sort();
-}
-
-async function countHealthy(consulUrl: string): Promise<number> {
-  return ((await (await fetch(`${consulUrl}/v1/health/service/blocked?passing`)).json()) as unknown[]).length;
-}
-
 /** Go members block a member that stops sending heartbeats, and do not notify it (cluster.md §2.5). */
 describe('members that Go members have blocked', { concurrency: true }, () => {
   for (const kind of ['go-p', 'go-s'] as const) {
     // The TTL of the blocked member has expired once. The member still runs and is registered, but it hosts no actors.
     it(`a new member places no activations on a blocked ${kind} member`, { skip: skipWithout(kind) }, async (t) => {
       const { url, join } = await startCluster(t, kind);
-      const [healthy, blocked] = [await join('30s'), await join('3s')];
+      const [healthy, blocked] = [await join('30s'), await join('5s')];
       const { memberId } = await blocked.ready;
-      for (const peer of [healthy, blocked]) await eventually(async () => (await listedBy(peer)).length === 2, TIMEOUT);
-      // It learns of its absence only from a query that is open while its TTL expires. Otherwise it renews the TTL first, and is frozen again.
-      await eventually(async () => {
-        blocked.process.signal('SIGSTOP');
-        await eventually(async () => (await countHealthy(url)) === 1 && !(await listedBy(healthy)).includes(memberId), TIMEOUT);
-        blocked.process.signal('SIGCONT');
-        await eventually(async () => !(await listedBy(blocked)).includes(memberId), { timeoutMs: 5000 });
-      }, TIMEOUT);
+      await freezeUntilBlocked(healthy, blocked, url, 'blocked');
 
       const newMember = new Cluster({ dialect: 'go', cluster: 'blocked', provider: consul({ url }), types: HELLO_TYPES });
       t.after(() => newMember.leave());

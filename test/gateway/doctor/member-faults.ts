@@ -1,8 +1,9 @@
 import { createServer } from 'node:net';
-import { eventually, freePort, type Peer, skipWithout } from '../../../src/kit/testkit/index.ts';
+import { freePort, skipWithout } from '../../../src/kit/testkit/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
 import { makeCertificate, noOpenssl, pemOf } from '../../certificate.ts';
+import { freezeUntilBlocked } from '../../interop/freeze-go.ts';
 import type { Fault, TestSystem } from './test-system.ts';
 
 const fixedList = (...members: readonly unknown[]) => ({ provider: { static: { members } } });
@@ -14,24 +15,13 @@ class Isolated extends GrpcTransport {
   }
 }
 
-async function listedBy(peer: Peer): Promise<readonly string[]> {
-  return (await peer.call<{ members: { id: string }[] }>('members')).members.map(({ id }) => id);
-}
-
-/** Stops a Go member for longer than its TTL of 3 s. The other one blocks it permanently. */
 async function withBlockedMember(system: TestSystem, kind: 'go-p' | 'go-s'): Promise<object> {
   const cluster = system.name();
   const [healthy, blocked] = await Promise.all([
     system.helloPeer(kind, cluster, '--ttl', '30s'),
-    system.helloPeer(kind, cluster, '--ttl', '2s'),
+    system.helloPeer(kind, cluster, '--ttl', '5s'),
   ]);
-  const { memberId } = await blocked.ready;
-  const timeout = { timeoutMs: 60_000 };
-  for (const peer of [healthy, blocked]) await eventually(async () => (await listedBy(peer)).length === 2, timeout);
-  blocked.process.signal('SIGSTOP');
-  await eventually(async () => !(await listedBy(healthy)).includes(memberId), timeout);
-  blocked.process.signal('SIGCONT');
-  await eventually(async () => !(await listedBy(blocked)).includes(memberId), timeout);
+  await freezeUntilBlocked(healthy, blocked, system.consul.url, cluster);
   return system.config([system.membership(cluster)]);
 }
 

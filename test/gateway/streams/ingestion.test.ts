@@ -497,7 +497,7 @@ describe('stream ingestion', { concurrency: 4 }, () => {
   it('continues in order after the bucket of its lease was deleted', async (t) => {
     const rig = await StreamRig.forTest(t);
     const clusters = new StreamClient();
-    await rig.open({ clusters, ordered: true });
+    await rig.open({ clusters, ordered: true, leaseMs: 2000 });
     await rig.publish('a', 'one');
     await handled(rig);
     await rig.manager.streams.delete('KV_leases');

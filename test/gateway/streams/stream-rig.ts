@@ -130,7 +130,7 @@ export class StreamRig {
   }
 
   /** Creates the ingestion of one gateway. `connection.close()` simulates a crash of that gateway. */
-  make({ clusters, ordered = false, deadLetter, leaseMs = 2000, lease, ...more }: RigOptions): {
+  make({ clusters, ordered = false, deadLetter, leaseMs = 10_000, lease, ...more }: RigOptions): {
     ingestion: StreamIngestion;
     connection: NatsConnection;
   } {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
+import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { availablePeers, type MemberKind, Peer, type PeerOptions, skipWithout } from '../../../src/kit/testkit/peer.ts';
 
 const languages: Record<MemberKind, string> = { csharp: 'csharp', 'go-p': 'go', 'go-p2': 'go', 'go-s': 'go' };
@@ -25,7 +26,8 @@ for (const kind of Object.keys(languages) as MemberKind[]) {
     assert.equal((topology['members'] as unknown[]).length, 1, address);
 
     const hello = { kind: 'Hello', identity: 'roger', type: 'hello.HelloRequest', json: { name: 'Roger' }, timeoutMs: 5000 };
-    const reply = await peer.call<{ type: string; json: { message: string } }>('request', hello);
+    // Go publishes the topology before its lookup knows it.
+    const reply = await eventually(() => peer.call<{ type: string; json: { message: string } }>('request', hello));
     assert.equal(reply.type, 'hello.HelloResponse');
     assert.match(reply.json.message, new RegExp(`^Hello Roger from ${languages[kind]}`));
 
