@@ -299,23 +299,25 @@ export class JsonEncoder {
     // C# and Java do not recognize the type without it.
     if (!url.includes('/') || !url.isWellFormed()) throw expected(`"@type" such as "type.googleapis.com/${desc.typeName}"`, url);
     writer.tag(1, WireType.LengthDelimited).string(url);
-    writer.tag(2, WireType.LengthDelimited).fork();
+    const content = new BinaryWriter();
     const type = this.#typeEntry(desc);
     const hasValue = Object.hasOwn(json, 'value');
     // Go writes an Empty with the field "value", and other libraries without it.
     if (!type.hasCustomJson && !(hasValue && desc.typeName === 'google.protobuf.Empty'))
-      this.#writeFields(writer, type, json, depth + 1, true);
+      this.#writeFields(content, type, json, depth + 1, true);
     else if (!hasValue) throw new FieldError(`an Any with a ${desc.typeName} requires the field "value"`);
     else if (!this.#ignoreUnknown && Object.keys(json).length > 2)
       throw new FieldError(`an Any with a ${desc.typeName} has only the fields "@type" and "value"`);
     else {
       try {
-        this.#writeMessage(writer, type, json['value'], depth + 1);
+        this.#writeMessage(content, type, json['value'], depth + 1);
       } catch (thrown) {
         throw withPath(thrown, '.value');
       }
     }
-    writer.join();
+    const bytes = content.finish();
+    // Like every field of proto3, an empty value is left out.
+    if (bytes.length > 0) writer.tag(2, WireType.LengthDelimited).bytes(bytes);
   }
 
   /** Finds an extension by its JSON key, `[full.name]`. */

@@ -538,7 +538,7 @@ describe('transcoding random orders', () => {
           assert.deepEqual(Buffer.from(transcoder.toProtobuf('shop.Order', form, body)), Buffer.from(bytes), form);
         }
       }),
-      { numRuns: 300 },
+      { numRuns: 300, examples: [[{ extra: { '@type': 'type.googleapis.com/shop.Line' } }]] },
     );
   });
 
