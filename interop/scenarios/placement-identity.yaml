@@ -143,6 +143,9 @@
   node: member
   kinds: [Hello]
   steps:
+    # protogate activates only for a member that has proved who it is. Its reply waits for this proof.
+    - send: { type: actor.Touch, to: $partition-identity, from: "${kit.address}/me" }
+    - receive: { type: actor.Touched, to: me }
     - send:
         type: cluster.ActivationRequest
         to: $partition-activator
@@ -432,6 +435,8 @@
   node: member
   steps:
     - join: second
+    # Otherwise a list from before the join would count as the list after the departure.
+    - gossip: { "${gossip.topology}": { value: { members: { $contains: { id: "${second.id}" } } } } }
     - intercept: &to-host { type: cluster.ActivationRequest, to: $partition-activator }
     - find_identity: { owner: "${peer.address}" }
       as: one

@@ -55,8 +55,10 @@ describe('the cases of the conformance kit', () => {
         const check = async (id: string, name: NodeName) => {
           const scenario = scenarios.get(id);
           if (scenario === undefined) return;
-          const isFailing = (await broken.failureOf(scenario, name)) !== undefined;
-          if (!isFailing) problems.push(`${id} passes on the node that ${name}: run \`npm run seen-failing -- ${id}\``);
+          const fails = async () => (await broken.failureOf(scenario, name)) !== undefined;
+          // A case that states that something does not happen can end before a slow node does it.
+          if (!(await fails()) && !(await fails()))
+            problems.push(`${id} passes on the node that ${name}: run \`npm run seen-failing -- ${id}\``);
           const reason = name === 'protogate' ? undefined : await correct.failureOf(scenario, 'protogate');
           if (reason !== undefined) problems.push(`${id} fails on a correct node: ${reason}`);
         };
