@@ -24,6 +24,8 @@ import { withoutLossOfGo } from './lost-in-flight.ts';
 const IDENTITIES = process.env['SOAK_SECONDS'] === undefined ? 100 : 1000;
 /** The members remove a killed gateway after 10 s (`memberTtl`). */
 const MAX_RECOVERY_MS = 15_000;
+/** The errors of C# and Go at their own deadline. */
+const CALLER_TIMEOUT = /TimeoutException|context deadline exceeded/;
 
 /** The columns of the table. Each check returns the text of its cell. */
 const CHECKS: Readonly<Record<string, (pair: ClusterPair) => Promise<string>>> = {
@@ -53,18 +55,19 @@ const CHECKS: Readonly<Record<string, (pair: ClusterPair) => Promise<string>>> =
     return code;
   },
 
-  timeout: ({ caller, home }) => {
-    let attempts = 0;
-    // The error leaves 0.5 s before the deadline of the caller, which is 5 s. On a busy machine, it can be late.
-    return eventually(async () => {
-      const identity = `${caller.name}-hangs-${attempts++}`;
+  timeout: async ({ caller, home }) => {
+    for (let attempt = 1; ; attempt++) {
+      const identity = `${caller.name}-hangs-${attempt}`;
       const sleepFor = (millis: number) => caller.request(home, { kind: 'Slow', identity, type: 'SleepRequest', json: { millis } });
       // Both members look up the actor first, so that the measured time does not contain the lookup.
       for (let i = 0; i < 2; i++) await sleepFor(0);
       const startedMs = performance.now();
-      assert.equal(errorIn((await sleepFor(6000)).json).code, 'TIMEOUT');
+      // The error leaves 0.5 s before the deadline of the caller, which is 5 s. On a busy machine, it can be late.
+      const reply = await sleepFor(6000).catch((error) => assert.ok(attempt < 3 && CALLER_TIMEOUT.test(String(error)), error));
+      if (reply === undefined) continue;
+      assert.equal(errorIn(reply.json).code, 'TIMEOUT');
       return `${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
-    });
+    }
   },
 
   // The home cluster sees the same counters, so each was activated there, and only once.
