@@ -112,7 +112,7 @@ export class Fence {
       this.#allowed = { state, until: startedAt + ALLOWED_MS };
       return this.#set(undefined);
     }
-    // While the renewal was only unconfirmed, a member that reached the provider was no objection. So such a round proves nothing now.
+    // A round with an unconfirmed renewal ignores the members that reach the provider. So it proves nothing after the renewal has failed.
     const allowedUntil = state === 'failed' && this.#allowed?.state !== 'failed' ? 0 : (this.#allowed?.until ?? 0);
     const isTooLate = performance.now() + PAUSE_MS + ROUND_MS >= Math.max(expiresAt, allowedUntil);
     if (isTooLate || [...this.#reports.values()].includes('removed')) this.#set(`it cannot renew its registration, and ${objection}`);
