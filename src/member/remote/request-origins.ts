@@ -9,11 +9,18 @@ export const UNIQUE_MS = 5 * 60_000;
 /** The beginning of an origin whose request ids can repeat after `UNIQUE_MS`. */
 export const REPEATING = '~';
 const MAX_SENDER_LENGTH = 100;
+/**
+ * If a reply arrives while C# looks up the actor for a repetition, C# releases the slot, and still sends the repetition (cluster.md §5.7). So it
+ * can follow later requests of its slot: this many at most, and within the time of a lookup, in ms.
+ */
+const LATE = { uses: 1000, ms: 5000 };
 
 /** One slot in the table of requests of a C# node. */
 interface Slot {
   readonly senderId: string;
   requestId: number;
+  /** When this request id first arrived. */
+  usedMs: number;
   origin: string;
   /** How far the request id has advanced in the current period of `UNIQUE_MS`, and in the period before. */
   advance: number;
@@ -68,18 +75,28 @@ export class RequestOrigins {
       // A batch of futures has another sender, and numbers its requests from 1. It must not replace the slot.
       if (slot === undefined || requestId > slots) {
         const origin = `${this.#process}/${senderId}`;
-        this.#slots.set(requestId % slots, { senderId, requestId, origin, advance: 0, earlierAdvance: 0, periodEndMs: now + UNIQUE_MS });
+        this.#slots.set(requestId % slots, {
+          senderId,
+          requestId,
+          usedMs: now,
+          origin,
+          advance: 0,
+          earlierAdvance: 0,
+          periodEndMs: now + UNIQUE_MS,
+        });
       }
       return undefined;
     }
-    if (requestId === slot.requestId) return slot.origin;
+    const behind = (slot.requestId - requestId + ID_RANGE) % ID_RANGE;
+    if (behind === 0 || (behind <= LATE.uses * slots && now - slot.usedMs < LATE.ms)) return slot.origin;
     if (now > slot.periodEndMs) {
       slot.earlierAdvance = slot.advance;
       slot.advance = 0;
       slot.periodEndMs = now + UNIQUE_MS;
     }
-    slot.advance += (requestId - slot.requestId + ID_RANGE) % ID_RANGE;
+    slot.advance += ID_RANGE - behind;
     slot.requestId = requestId;
+    slot.usedMs = now;
     slot.origin = slot.advance + slot.earlierAdvance < ID_RANGE ? `${this.#process}/${senderId}` : randomUUID();
     return slot.origin;
   }

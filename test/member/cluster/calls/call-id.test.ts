@@ -119,4 +119,15 @@ describe('the origin of a request', () => {
     assert.notEqual(again, first);
     assert.equal(originAt(3), again, 'a repetition on the same stream is still recognized');
   });
+
+  it('is the same for a repetition that follows later requests of its slot, unless the slot can have repeated its ids meanwhile', (t) => {
+    let nowMs = 0;
+    t.mock.method(performance, 'now', () => nowMs);
+    const origins = new RequestOrigins('a', ADDRESS);
+    const originAt = (uses: number) => origins.of(ADDRESS, '$1', 7 + uses * SLOTS, SLOTS);
+    const first = originAt(3);
+    assert.deepEqual([4, 5, 3, 6].map(originAt), [first, first, first, first]);
+    nowMs += 6000;
+    assert.notEqual(originAt(3), first);
+  });
 });
