@@ -11,16 +11,16 @@ export const REPEATING = '~';
 const MAX_SENDER_LENGTH = 100;
 /**
  * If a reply arrives while C# looks up the actor for a repetition, C# releases the slot, and still sends the repetition (cluster.md §5.7). So it
- * can follow later requests of its slot: this many at most, and within the time of a lookup, in ms.
+ * can follow later requests of its slot: this many at most, and within this time in ms, which is too short for the ids to repeat.
  */
-const LATE = { uses: 1000, ms: 5000 };
+const LATE = { uses: 1000, ms: 1000 };
 
 /** One slot in the table of requests of a C# node. */
 interface Slot {
   readonly senderId: string;
   requestId: number;
-  /** When this request id first arrived. */
-  usedMs: number;
+  /** Until when an earlier request id counts as a repetition. See `LATE`. */
+  lateUntilMs: number;
   origin: string;
   /** How far the request id has advanced in the current period of `UNIQUE_MS`, and in the period before. */
   advance: number;
@@ -78,7 +78,7 @@ export class RequestOrigins {
         this.#slots.set(requestId % slots, {
           senderId,
           requestId,
-          usedMs: now,
+          lateUntilMs: now + LATE.ms,
           origin,
           advance: 0,
           earlierAdvance: 0,
@@ -88,7 +88,12 @@ export class RequestOrigins {
       return undefined;
     }
     const behind = (slot.requestId - requestId + ID_RANGE) % ID_RANGE;
-    if (behind === 0 || (behind <= LATE.uses * slots && now - slot.usedMs < LATE.ms)) return slot.origin;
+    if (behind === 0) return slot.origin;
+    if (behind <= LATE.uses * slots && now < slot.lateUntilMs) {
+      // Such a request has held the slot for seconds, so there is only one.
+      slot.lateUntilMs = 0;
+      return slot.origin;
+    }
     if (now > slot.periodEndMs) {
       slot.earlierAdvance = slot.advance;
       slot.advance = 0;
@@ -96,8 +101,9 @@ export class RequestOrigins {
     }
     slot.advance += ID_RANGE - behind;
     slot.requestId = requestId;
-    slot.usedMs = now;
-    slot.origin = slot.advance + slot.earlierAdvance < ID_RANGE ? `${this.#process}/${senderId}` : randomUUID();
+    const isBusy = slot.advance + slot.earlierAdvance >= ID_RANGE;
+    slot.origin = isBusy ? randomUUID() : `${this.#process}/${senderId}`;
+    slot.lateUntilMs = isBusy ? 0 : now + LATE.ms;
     return slot.origin;
   }
 }

@@ -120,14 +120,23 @@ describe('the origin of a request', () => {
     assert.equal(originAt(3), again, 'a repetition on the same stream is still recognized');
   });
 
-  it('is the same for a repetition that follows later requests of its slot, unless the slot can have repeated its ids meanwhile', (t) => {
+  it('is the same for a repetition that follows later requests of its slot, unless the slot can have repeated its ids', (t) => {
     let nowMs = 0;
     t.mock.method(performance, 'now', () => nowMs);
-    const origins = new RequestOrigins('a', ADDRESS);
-    const originAt = (uses: number) => origins.of(ADDRESS, '$1', 7 + uses * SLOTS, SLOTS);
-    const first = originAt(3);
-    assert.deepEqual([4, 5, 3, 6].map(originAt), [first, first, first, first]);
-    nowMs += 6000;
-    assert.notEqual(originAt(3), first);
+    /** For each use of one slot: the position of the first request with its origin. A text is a pause in ms. */
+    const originsOf = (...steps: (number | string)[]) => {
+      const origins = new RequestOrigins('a', ADDRESS);
+      const all = steps.flatMap((step) => {
+        if (typeof step === 'number') return origins.of(ADDRESS, '$1', 7 + step * SLOTS, SLOTS);
+        nowMs += Number(step);
+        return [];
+      });
+      return all.map((origin) => all.indexOf(origin));
+    };
+    assert.deepEqual(originsOf(3, 4, 5, 3, 6), [0, 0, 0, 0, 0]);
+    assert.deepEqual(originsOf(3, 4, '1000', 3), [0, 0, 2], 'too late');
+    assert.deepEqual(originsOf(3, 1004, 3), [0, 0, 2], 'too far behind');
+    assert.deepEqual(originsOf(3, 4, 5, 3, 4), [0, 0, 0, 0, 4], 'a second one');
+    assert.deepEqual(originsOf(3, 400_000, 5, 4, 5), [0, 0, 2, 3, 4], 'a busy slot');
   });
 });
