@@ -11,7 +11,7 @@ export const REPEATING = '~';
 const MAX_SENDER_LENGTH = 100;
 /**
  * If a reply arrives while C# looks up the actor for a repetition, C# releases the slot, and still sends the repetition (cluster.md §5.7). So it
- * can follow later requests of its slot: this many at most, and within this time in ms, which is too short for the ids to repeat.
+ * can follow later requests of its slot: this many at most, and within this time in ms. With higher limits, more new calls could look like repetitions.
  */
 const LATE = { uses: 1000, ms: 1000 };
 
