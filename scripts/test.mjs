@@ -1,5 +1,6 @@
 // `npm test [-- PATH… --node-option…]`: installs what is missing, then runs the test files under the given paths. Default: all.
 // `npm run test:quick`: only the fast files that start no other program.
+// `--stall=MS`: stops the processes of the tests at random times, for up to this time.
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { installChromium, installNpmPackages, prepare, startBuildingNats } from './prepare.mjs';
@@ -9,15 +10,16 @@ import { isSlow, startsBrowser, startsPrograms } from './test/needs.mjs';
 import { Progress } from './test/progress.mjs';
 import { runsAlone, runsInBackground, schedule } from './test/schedule.mjs';
 import { withSecondAttempts } from './test/second-attempt.mjs';
+import { startStalls } from './test/stalls.mjs';
 import { root } from './tools.mjs';
 
 const options = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
 const paths = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 const quick = options.includes('--quick');
-const isTimeout = (option) => option.startsWith('--test-timeout=');
-const flags = options.filter((option) => option !== '--quick' && !isTimeout(option));
+const flags = options.filter((option) => !/^--(quick$|stall=|test-timeout=)/.test(option));
+const numberOf = (name) => Number(options.find((option) => option.startsWith(`--${name}=`))?.split('=')[1]);
 /** A file that hangs must fail. `npm run soak` needs more time. */
-const timeoutMs = Number(options.find(isTimeout)?.split('=')[1] ?? 600_000);
+const timeoutMs = numberOf('test-timeout') || 600_000;
 
 const found = (paths.length > 0 ? paths.map(pathOf) : [join(root, 'test')]).flatMap(testFiles);
 const files = quick ? found.filter((file) => !startsPrograms(file) && !isSlow(file)) : found;
@@ -39,6 +41,7 @@ if (paths.length === 0) {
   process.env.TEST_SEED ??= String(Math.floor(Math.random() * 1e6));
   console.log(`TEST_SEED=${process.env.TEST_SEED}`);
 }
+if (numberOf('stall') > 0) startStalls(numberOf('stall'));
 const run = (file) => runTestFile(file, { compiled, flags, timeoutMs });
 const progress = new Progress(files.length);
 const oneAtATime = { minimum: 1, maximum: 1 };
