@@ -17,14 +17,20 @@ async function startConsul(t: TestContext, persistent = false): Promise<ConsulSe
   return consul;
 }
 
+/** Starts Consul and a proxy that no node uses yet. */
+async function startProxy(t: TestContext): Promise<{ proxy: ConsulProxy; consul: ConsulServer }> {
+  const consul = await startConsul(t);
+  const proxy = await ConsulProxy.start(consul.url);
+  t.after(() => proxy.stop());
+  return { proxy, consul };
+}
+
 /** Starts Consul, a proxy, one node behind the proxy and one that connects directly. */
 async function proxied(
   t: TestContext,
   options = {},
 ): Promise<{ proxy: ConsulProxy; node: TestNode; other: TestNode; consul: ConsulServer }> {
-  const consul = await startConsul(t);
-  const proxy = await ConsulProxy.start(consul.url);
-  t.after(() => proxy.stop());
+  const { proxy, consul } = await startProxy(t);
   const node = await consulNode(t, proxy.url, options);
   const other = await consulNode(t, consul.url);
   for (const each of [node, other]) await each.join();
@@ -327,7 +333,8 @@ describe('the start of a member', () => {
   });
 
   test('rejects with the last real error when it is aborted during a call', async (t) => {
-    const { proxy } = await proxied(t);
+    // The queries of another node behind the proxy would count as attempts.
+    const { proxy } = await startProxy(t);
     let attempts = 0;
     proxy.fault = ({ path }) => {
       if (!path.includes('/health/')) return undefined;
@@ -343,7 +350,8 @@ describe('the start of a member', () => {
   });
 
   test('stops immediately when it is aborted while the agent hangs, and leaves no registration', async (t) => {
-    const { proxy, consul } = await proxied(t);
+    const { proxy, consul } = await startProxy(t);
+    await joinedNodes(t, consul.url, 2);
     const before = await registered(consul);
     for (const hanging of ['/health/', '/service/register', '/check/pass']) {
       proxy.fault = ({ path }) => (path.includes(hanging) ? 'hang' : undefined);
