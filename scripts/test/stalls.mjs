@@ -17,12 +17,13 @@ export function startStalls(longestMs) {
   const stopped = new Set();
   const resume = (pid) => {
     stopped.delete(pid);
-    // A test that has frozen the process in the meantime resumes it itself.
-    if ((BigInt(`0x${statusOf(pid, 'ShdPnd') ?? 0}`) & SIGSTOP) === 0n) signal(pid, 'SIGCONT');
+    // A second SIGSTOP stays pending. It comes from a test, which resumes the process itself.
+    const isFrozen = isStopped(pid) && (BigInt(`0x${statusOf(pid, 'ShdPnd') ?? 0}`) & SIGSTOP) !== 0n;
+    if (!isFrozen) signal(pid, 'SIGCONT');
   };
   const stall = () => {
     for (const pid of descendantsOf(process.pid)) {
-      if (Math.random() > (TICK_MS / meanMs) * (SHARE / (1 - SHARE)) || stopped.has(pid) || statusOf(pid, 'State') === 'T') continue;
+      if (Math.random() > (TICK_MS / meanMs) * (SHARE / (1 - SHARE)) || stopped.has(pid) || isStopped(pid)) continue;
       stopped.add(pid);
       signal(pid, 'SIGSTOP');
       setTimeout(resume, SHORTEST_MS * (longestMs / SHORTEST_MS) ** Math.random(), pid);
@@ -40,6 +41,10 @@ function childrenFile(pid) {
 function descendantsOf(pid) {
   const children = read(childrenFile(pid)).match(/\d+/g) ?? [];
   return children.flatMap((child) => [Number(child), ...descendantsOf(child)]);
+}
+
+function isStopped(pid) {
+  return statusOf(pid, 'State') === 'T';
 }
 
 function statusOf(pid, name) {
