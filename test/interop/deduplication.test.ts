@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { ProtogateError } from '../../src/common/errors.ts';
+import { deferred } from '../../src/common/waiting.ts';
 import { ConsulServer, eventually, Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import type { ActorProcess } from '../../src/member/actor/actor-process.ts';
-import { type Context, EncodedMessage, type PID } from '../../src/member/actor/index.ts';
+import { type Context, EncodedMessage, type PID, Stopping } from '../../src/member/actor/index.ts';
+import { Activations } from '../../src/member/cluster/activations/activations.ts';
 import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { MemoryStore, StoredState } from '../../src/member/state/index.ts';
@@ -30,14 +33,16 @@ class Steps {
   readonly runs: string[] = [];
   /** Runs between the two steps. */
   between: (identity: string, self: PID) => unknown = () => {};
+  stopping: () => unknown = () => {};
 
-  readonly kind: ClusterKind = {
-    names: 'Steps',
+  kind = (names = 'Steps'): ClusterKind => ({
+    names,
     types: ['hello.HelloRequest', answer.typeName],
     create: (init) => {
-      const state = new StoredState(init, { initial: '' });
+      const state = new StoredState(init, { store: this.store, initial: '' });
       return {
         receive: async (ctx) => {
+          if (ctx.message instanceof Stopping) await this.stopping();
           if (!(ctx.message instanceof EncodedMessage)) return;
           this.runs.push(init.identity);
           await state.save(`${state.value}1`);
@@ -47,7 +52,7 @@ class Steps {
         },
       };
     },
-  };
+  });
 
   /** Makes the activation outdated, as the write of another activation does. Only the first time for each identity. */
   async overtake(identity: string): Promise<void> {
@@ -66,7 +71,7 @@ async function request(peer: Peer, kind: string, identity: string, more = {}): P
 describe('a request that a C# caller repeats after 5 s without a reply', { skip: skipWithout('csharp'), concurrency: true }, () => {
   const plain = new SilentActor('Plain');
   const once = new SilentActor('Once', { deduplicationWindowMs: 60_000 });
-  const steps = new Steps();
+  const [steps, failing] = [new Steps(), new Steps()];
   const logger = new MemoryLogger();
   let server: ConsulServer;
   let peer: Peer;
@@ -84,8 +89,7 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
       dialect: 'csharp',
       cluster: 'dedup',
       provider,
-      kinds: [plain.kind, once.kind, steps.kind],
-      store: steps.store,
+      kinds: [plain.kind, once.kind, steps.kind(), failing.kind('Failing')],
       logger,
     });
     await cluster.join();
@@ -119,6 +123,28 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     const twice = async (identity: string) => [await request(peer, 'Steps', identity), await request(peer, 'Steps', identity)];
     for (const replies of await Promise.all(['slow', 'conflict', 'slow conflict'].map(twice))) assert.deepEqual(replies, ['12', '1212']);
   });
+
+  it('is applied once if it waits in an activation that ends after a failed write, while C# looks up the actor again', async (t) => {
+    const lookup = deferred();
+    const { afterStop } = Activations.prototype;
+    t.mock.method(Activations.prototype, 'afterStop', function (this: Activations, identity: string, kind: string, then: () => void) {
+      const waits = afterStop.call(this, identity, kind, then);
+      if (waits && kind === 'Failing') lookup.resolve();
+      return waits;
+    });
+    failing.stopping = () => lookup.promise;
+    failing.between = async (_, self) => {
+      if (failing.runs.length > 1) return;
+      const { cell } = cluster.system.registry.get(self) as ActorProcess;
+      await eventually(() => cell!.mailbox.length > 0, TIMEOUT);
+      t.mock.method(failing.store, 'save', () => Promise.reject(new ProtogateError('UNREACHABLE', 'no leader')), { times: 1 });
+    };
+    // It gets the error of the store, after its first step.
+    const first = request(peer, 'Failing', 'a').catch(() => {});
+    await eventually(() => failing.runs.length === 1, TIMEOUT);
+    assert.deepEqual([await request(peer, 'Failing', 'a'), await request(peer, 'Failing', 'a')], ['112', '11212']);
+    await first;
+  });
 });
 
 describe('a call from Go to an actor with stored state', { skip: skipWithout('go-s') }, () => {
@@ -133,8 +159,7 @@ describe('a call from Go to an actor with stored state', { skip: skipWithout('go
       dialect: 'go',
       cluster: 'steps',
       provider: consul({ url: server.url }),
-      kinds: [steps.kind],
-      store: steps.store,
+      kinds: [steps.kind()],
       logger: new MemoryLogger(),
     });
     await cluster.join();

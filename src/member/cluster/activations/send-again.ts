@@ -2,7 +2,8 @@ import { toError } from '../../../common/errors.ts';
 import { headersOf, messageOf, senderOf } from '../../actor/index.ts';
 import { codedErrorInfo } from '../../dialects/index.ts';
 import { hasSecretForm } from '../../remote/replies.ts';
-import { callIdToPassOn } from '../calls/call-id.ts';
+import { REPEATING } from '../../remote/request-origins.ts';
+import { callIdOf, callIdToPassOn } from '../calls/call-id.ts';
 import type { ClusterInit } from './kind.ts';
 
 /** The deadline of the caller is unknown. This is the time limit for the next activation, in ms. */
@@ -27,4 +28,13 @@ export function sendAgain({ cluster, identity, kind }: ClusterInit, envelope: un
     },
   );
   return true;
+}
+
+/**
+ * Whether the caller keeps the id of this call only as long as it gets no dead letter: C# without a key. Without a reply, it sends the call again after
+ * 5 s. If a dead letter arrives just then, it sends the call with both ids (cluster.md §5.7).
+ */
+export function resendsWithoutReply({ cluster }: ClusterInit, envelope: unknown): boolean {
+  const sender = senderOf(envelope);
+  return sender?.origin?.startsWith(REPEATING) === true && callIdOf(cluster, headersOf(envelope), sender)?.source === 'sender';
 }

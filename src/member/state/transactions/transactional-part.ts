@@ -28,6 +28,7 @@ import {
   partsOf,
   REENTRANT,
   replyError,
+  resendsWithoutReply,
   sendAgain,
 } from '../../cluster/index.ts';
 import { isPendingRequest } from '../../remote/guard.ts';
@@ -109,12 +110,14 @@ export class TransactionalPart implements ActorPart {
     this.#postponed = undefined;
   }
 
-  /** After a conflict, also a call that has only waited here needs its id: it can repeat a call that another activation has applied. */
+  /** After a failed write, also a call that has only waited here needs its id: another activation can apply another copy of it. */
   onUndelivered(envelope: unknown): boolean {
-    if (this.transactions.failure?.reason !== 'STATE_CONFLICT') return false;
+    const { failure } = this.transactions;
     const message = messageOf(envelope);
     // Other messages concern only this activation, such as the end of a batch of a topic.
-    return !(message instanceof Touch) && this.#serialize(message) !== undefined && sendAgain(this.init, envelope);
+    if (failure === undefined || message instanceof Touch || this.#serialize(message) === undefined) return false;
+    // If the store is down, the next activation would not help yet.
+    return failure.reason === 'STATE_CONFLICT' ? sendAgain(this.init, envelope) : resendsWithoutReply(this.init, envelope);
   }
 
   #postpone(ctx: Context, until: Promise<unknown>, resume: () => void | Promise<void>): void {
