@@ -71,7 +71,9 @@ describe('the calls of a member to Consul', () => {
   for (const [dialect, serviceId, Check, heartbeat, heartbeatBody] of parts)
     test(`are the same as those of a ${dialect.name} node`, async (t) => {
       const proxy = await startProxy(t);
-      const node = await consulNode(t, proxy.url, { ttlMs: dialect.consul.ttlMs, waitMs: 20_000, dialect, kinds: ['Hello', 'Counter'] });
+      // Each further heartbeat would cause a query, at any place between those of the watch.
+      const times = { ttlMs: dialect.consul.ttlMs, refreshMs: 60_000, waitMs: 20_000 };
+      const node = await consulNode(t, proxy.url, { ...times, dialect, kinds: ['Hello', 'Counter'] });
       await node.join();
       await eventually(() => proxy.calls.some(({ path }) => path.includes('index=')));
       await node.leave();
