@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { freePort } from '../../../src/kit/testkit/free-port.ts';
 import { addressOf, type Member } from '../../../src/member/cluster/members/member.ts';
 import type { ClusterProvider, ProviderStart } from '../../../src/member/cluster/members/provider.ts';
 
@@ -64,9 +65,9 @@ export class TestNode {
   ): Promise<TestNode> {
     const id = randomUUID().replaceAll('-', '');
     const { kinds = [] } = options;
-    const server: HandshakeServer = await HandshakeServer.start(options.port ?? 0, () =>
-      node.#joined ? JSON.stringify({ id, kinds }) : '',
-    );
+    // A reserved port, so that no other process gets it after a crash of this node.
+    const port = options.port || (await freePort());
+    const server: HandshakeServer = await HandshakeServer.start(port, () => (node.#joined ? JSON.stringify({ id, kinds }) : ''));
     const self = { id, host: '127.0.0.1', port: server.port, kinds };
     const node = new TestNode(cluster, self, provider(self), server);
     return node;
