@@ -7,6 +7,7 @@ import { ProtogateError } from '../../../../src/common/errors.ts';
 import { eventually } from '../../../../src/kit/testkit/index.ts';
 import { type Actor, EncodedMessage, Stopped } from '../../../../src/member/actor/index.ts';
 import { Cluster, type Member, type ProviderStart, TopologyConsensus } from '../../../../src/member/cluster/index.ts';
+import type { GossipState } from '../../../../src/member/dialects/dialect.ts';
 import { type ClusterDialect, dialects } from '../../../../src/member/dialects/index.ts';
 import { elapse } from '../../../elapse.ts';
 
@@ -81,25 +82,38 @@ describe('members', () => {
 
   it('announce their departure by gossip, and send no more gossip to members that have acknowledged it', async () => {
     const { csharp } = dialects;
+    const hasLeft = (state: GossipState | undefined, id: string) => state?.members[id]?.values[csharp.gossip.keys.left] !== undefined;
     const received: { readonly from: string; readonly isLeaving: boolean }[] = [];
     const readRequest = (message: Message) => {
       const request = csharp.gossip.readRequest(message);
       const { memberId, state } = request;
-      received.push({ from: memberId, isLeaving: state?.members[memberId]?.values[csharp.gossip.keys.left] !== undefined });
+      received.push({ from: memberId, isLeaving: hasLeft(state, memberId) });
       return request;
     };
     const listener = await testMembers.join(undefined, { ...csharp, gossip: { ...csharp.gossip, readRequest } });
-    const leaver = await testMembers.join();
+    let unanswered = 0;
+    /** For each request of the leaver: whether it still waited for a reply. Then the next interval may repeat the announcement. */
+    const sent: { readonly isLeaving: boolean; readonly isWaiting: boolean }[] = [];
+    const request: typeof csharp.gossip.request = (state, memberId) => {
+      sent.push({ isLeaving: hasLeft(state, memberId), isWaiting: unanswered++ > 0 });
+      return csharp.gossip.request(state, memberId);
+    };
+    const readResponse = (message: unknown) => {
+      unanswered--;
+      return csharp.gossip.readResponse(message);
+    };
+    const leaver = await testMembers.join(undefined, { ...csharp, gossip: { ...csharp.gossip, request, readResponse } });
     const fromLeaver = () => received.filter(({ from }) => from === leaver.memberId);
     await eventually(() => fromLeaver().length > 1, { timeoutMs: 60_000 });
     for (const cluster of [leaver, listener]) {
       await cluster.leave();
       testMembers.clusters.splice(testMembers.clusters.indexOf(cluster), 1);
     }
-    const last = fromLeaver();
-    assert.equal(
-      last.findIndex(({ isLeaving }) => isLeaving),
-      last.length - 1,
+    assert.equal(fromLeaver().at(-1)?.isLeaving, true);
+    const afterAnnouncement = sent.slice(sent.findIndex(({ isLeaving }) => isLeaving) + 1);
+    assert.deepEqual(
+      afterAnnouncement.filter(({ isWaiting }) => !isWaiting),
+      [],
     );
   });
 
