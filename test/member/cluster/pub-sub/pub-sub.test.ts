@@ -126,7 +126,9 @@ for (const dialect of ['csharp', 'go'] as const) {
 
     it('virtual actors on all members receive messages, including grains', async () => {
       const topic = await topicAt(members[2], 'grains');
-      const identities = names(10, 'listener');
+      // The owners depend on the ports, which are random.
+      const ownedBy = (host: Cluster) => names(1000, 'listener').filter((each) => host.ownerOf(each, 'Listener') === host.address);
+      const identities = [members[0], members[1]].flatMap((host) => ownedBy(host).slice(0, 5));
       for (const identity of identities) await members[0].pubSub.subscribe(topic, { identity, kind: 'Listener' });
       await members[1].pubSub.subscribe(topic, { identity: 'd', kind: 'Desk' });
       await members[1].pubSub.publishBatch(topic, ['a', 'b', 'c'].map(hello));
@@ -134,10 +136,11 @@ for (const dialect of ['csharp', 'go'] as const) {
       await eventually(() => assert.deepEqual(received.get('Desk/d'), ['a', 'b', 'c']));
       const places = new Set(await Promise.all(identities.map(async (each) => (await members[2].get(each, 'Listener')).pid?.address)));
       assert.equal(places.size, 2, 'on both members');
-      await members[2].pubSub.unsubscribe(topic, { identity: 'listener3', kind: 'Listener' });
+      const [leaves, stays] = identities as [string, string];
+      await members[2].pubSub.unsubscribe(topic, { identity: leaves, kind: 'Listener' });
       await members[2].pubSub.publish(topic, hello('d'));
-      await eventually(() => assert.equal(received.get('Listener/listener4')?.length, 4));
-      assert.equal(received.get('Listener/listener3')?.length, 3);
+      await eventually(() => assert.equal(received.get(`Listener/${stays}`)?.length, 4));
+      assert.equal(received.get(`Listener/${leaves}`)?.length, 3);
     });
 
     it('a batch sent directly to a virtual actor is split into messages and gets a reply', async () => {
@@ -166,8 +169,7 @@ for (const dialect of ['csharp', 'go'] as const) {
       await members[1].pubSub.subscribe(topic, pid);
       await members[1].pubSub.subscribe(topic, { pid });
       await members[2].pubSub.publish(topic, hello('a'));
-      await eventually(() => assert.equal(other.length, 1));
-      assert.deepEqual(got, ['a']);
+      await eventually(() => assert.deepEqual([other, got], [['a'], ['a']]));
       await members[1].pubSub.unsubscribe(topic, pid);
       await members[1].pubSub.unsubscribe(topic, pid);
       await members[2].pubSub.publish(topic, hello('b'));
