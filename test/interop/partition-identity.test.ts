@@ -255,7 +255,7 @@ describe('C# members with their default lookup, PartitionIdentity', { skip: skip
       const { members } = await peer.call<{ members: { id: string; port: number }[] }>('members');
       return members.find(({ port }) => host.address.endsWith(`:${port}`))?.id;
     };
-    const former = await eventually(hostId, TIMEOUT);
+    const former = await eventually(async () => (await hostId()) ?? false, TIMEOUT);
     // As soon as new identities get replies, the directories are complete.
     for (const identity of names('before-freeze', 20)) await incrementFromPeer(peer, identity);
 
