@@ -238,7 +238,8 @@ function configOf(rig: Rig, names: readonly string[], listen: Readonly<Record<st
   return {
     memberships: [
       { ...common('kotlin'), dialect: 'classic', lookup: 'spawn' },
-      ...names.map((name) => ({ ...common(name), dialect: name })),
+      // The gateway can start before the C# member. It would then choose the default lookup, and later leave and join again.
+      ...names.map((name) => ({ ...common(name), dialect: name, ...(name === 'csharp' && { lookup: 'partition-activator' }) })),
     ],
     nats: {},
     http: {},
