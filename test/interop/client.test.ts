@@ -10,6 +10,7 @@ import { consul } from '../../src/member/providers/consul/index.ts';
 import { chooseSome } from '../chosen.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
+import { untilConsensus } from './consensus.ts';
 
 /** Longer than the TTL of a registration. A frozen member would be evicted. */
 const FREEZE_MS = 10_500;
@@ -30,6 +31,7 @@ for (const lookup of LOOKUPS)
       const start = () => rig.peer('csharp', 'shop', { kinds: ['Counter'], flags: ['--lookup', lookup] });
       peers = await Promise.all([start(), start()]);
       gateway = await rig.gatewayProcess({ memberships: [rig.membership('m', { dialect: 'csharp', cluster: 'shop' })], http: {} });
+      await untilConsensus(peers, 2);
     });
     after(() => rig.close());
 

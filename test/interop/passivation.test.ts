@@ -6,6 +6,7 @@ import { Cluster, type ClusterKind } from '../../src/member/cluster/index.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { elapse } from '../elapse.ts';
 import { HELLO_TYPES } from '../member/remote/nodes.ts';
+import { untilConsensus } from './consensus.ts';
 
 const TIMEOUT = { timeoutMs: 60_000 };
 const IDLE_MS = 1000;
@@ -63,6 +64,7 @@ describe('virtual actors with an idle timeout', { concurrency: true }, () => {
         });
         await cluster.join();
         await eventually(async () => (await peer.call<{ members: unknown[] }>('members')).members.length === 2, TIMEOUT);
+        if (flags.includes('identity')) await untilConsensus([peer], 2);
       });
       after(async () => {
         await cluster.leave();

@@ -6,6 +6,7 @@ import { eventually, type Peer, skipWithout } from '../../src/kit/testkit/index.
 import { chooseSome } from '../chosen.ts';
 import { TestProgram } from '../gateway/programs/test-program.ts';
 import { Rig } from '../gateway/rig.ts';
+import { untilConsensus } from './consensus.ts';
 import { addressesIn, type Reply } from './hybrid-system.ts';
 import { KotlinNode } from './kotlin/kotlin-node.ts';
 
@@ -38,7 +39,8 @@ for (const kind of GO_PEERS) {
         }),
         rig.gateway({ nats: { prefix: 'grain' }, memberships: [rig.membership('go')], programs: through('east', 'go', ['Hello']) }),
       ]);
-      for (const peer of [csharp, go]) await eventually(async () => (await addressesIn(peer)).length === 2, { timeoutMs: 60_000 });
+      await eventually(async () => (await addressesIn(go)).length === 2, { timeoutMs: 60_000 });
+      await untilConsensus([csharp], 2);
     });
     after(async () => {
       assert.deepEqual([csharp.errorLines, go.errorLines], [[], []]);
@@ -101,6 +103,7 @@ it('a call from C# keeps its id if the activation of a program with state ends',
   ]);
   await eventually(async () => (await addressesIn(csharp)).length === 2, { timeoutMs: 60_000 });
   const member = await rig.join('dotnet', { dialect: 'csharp' });
+  await untilConsensus([csharp], 3);
   const request = { kind: 'hello.Counter', identity: 'a', type: 'hello.Add', json: { delta: 1 }, timeoutMs: 30_000 };
   const called = csharp.call<Reply>('request', request, 60_000);
   const first = await program.next();
