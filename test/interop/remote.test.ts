@@ -94,13 +94,12 @@ for (const { kind, form, traits } of peers) {
         Props.fromFunction(() => {}),
         `victim-of-${kind}`,
       );
-      const { envelopesReceived } = node.remote.stats;
-      await peer.call('watch', { address: victim.address, id: victim.id });
-      // The peer replies before its probe has sent the Watch message.
-      await eventually(() => node.remote.stats.envelopesReceived > envelopesReceived, { timeoutMs: 60_000 });
+      const ended = (id: string) => peer.waitFor('terminated', (seen) => (seen['who'] as { id: string }).id === id);
+      for (const id of [victim.id, 'never-was']) await peer.call('watch', { address: victim.address, id });
+      // The peer replies before its probe has sent a Watch message. The reply to the second one proves that the first one has arrived.
+      await ended('never-was');
       await node.system.root.stopAsync(victim);
-      const event = await peer.waitFor('terminated', (seen) => (seen['who'] as { id: string }).id === victim.id);
-      assert.equal(event['why'], 'Stopped');
+      assert.equal((await ended(victim.id))['why'], 'Stopped');
     });
 
     it('we get Terminated with AddressTerminated when a node is killed, and calls to it fail', async () => {
