@@ -44,6 +44,8 @@ describe('members that Go members have blocked', { concurrency: true }, () => {
           (await Promise.all(theirs)).map(({ address }) => address),
         );
       }, TIMEOUT);
+      // The new member hosts no Hello, so the places can agree before the healthy member lists it.
+      await eventually(async () => (await listedBy(healthy)).includes(newMember.memberId), TIMEOUT);
       assert.deepEqual(newMember.members.map(({ id }) => id).sort(), await listedBy(healthy));
       // A client receives no gossip. Only Go-S tells it about the block.
       if (kind === 'go-p') return;
