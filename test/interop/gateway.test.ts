@@ -273,8 +273,8 @@ describe('NATS requests to virtual actors in C# and Go nodes', { skip: noPeer },
     const address = gateway.addresses.memberships[group.name] as string;
     for (const peer of group.peers.slice(0, 2)) {
       assert.ok(peer.process.running);
-      const { members } = await peer.call<{ members: unknown[] }>('members');
-      assert.ok(!JSON.stringify(members).includes(address.split(':')[1] as string));
+      const { members } = await peer.call<{ members: { port: number }[] }>('members');
+      assert.ok(!members.some(({ port }) => address.endsWith(`:${port}`)));
       assert.deepEqual(
         peer.errorLines.filter((line) => line.includes(address)),
         [],
