@@ -33,11 +33,12 @@ test('other work continues while a client sends more messages than this process 
     for (const end = performance.now() + HANDLER_MS; performance.now() < end; );
   });
   await connection.flush();
+  // The first messages arrive during the flush, which takes several turns.
+  countTurn();
   for (let i = 0; i < MESSAGES; i++) client.publish('flood', new Uint8Array(170));
   await client.flush();
   // The messages that the server sends in this time wait in the buffer of the socket.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
-  countTurn();
   await eventually(() => received === MESSAGES, { timeoutMs: 60_000 });
   assert.ok(most <= MAX_PER_TURN, `${most} messages in one turn of the event loop`);
 });
