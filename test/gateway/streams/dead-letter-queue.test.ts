@@ -194,7 +194,9 @@ describe('dead letters', () => {
     const { ingestion, connection } = await rig.open({ clusters: new StreamClient(() => fail('BAD_REQUEST')), deadLetter: DLQ });
     const letters = rig.deadLetters(connection);
     await rig.publish('a', 'one');
-    await eventually(async () => assert.equal(await stored(), 1), PATIENT);
+    // Without the confirmation of the deleted stream, the gateway would store this letter again.
+    await eventually(() => assert.equal(ingestion.counts().deadLettered, 1), PATIENT);
+    assert.equal(await stored(), 1);
     await rig.manager.streams.delete(DLQ);
     assert.deepEqual(await letters.list(DLQ, 0, 10), []);
     assert.deepEqual(await letters.streams(), [{ stream: DLQ, sources: ['ORDERS'], messages: 0, bytes: 0, lastSequence: 0 }]);

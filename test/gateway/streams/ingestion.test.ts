@@ -217,7 +217,8 @@ describe('stream ingestion', { concurrency: 4 }, () => {
               `key-${key}`,
             );
         }
-        assert.equal(ingestion.status().ready, true);
+        // If all messages were handled before the kill, the ingestion may not pull again yet.
+        await eventually(() => assert.equal(ingestion.status().ready, true), PATIENT);
       });
 
       it('waits for calls in progress when it drains, and immediately returns the other messages', async (t) => {
@@ -232,6 +233,8 @@ describe('stream ingestion', { concurrency: 4 }, () => {
         await rig.publish('b', '1');
         if (ordered) await rig.publish('b', '2');
         await eventually(() => assert.equal(ingestion.counts().retried, 1), PATIENT);
+        // A message that is still on its way is not returned.
+        if (ordered) await eventually(() => assert.equal(ingestion.counts().inFlight, 3), PATIENT);
         const drained = ingestion.drain();
         const next = new StreamClient();
         if (ordered) {
@@ -517,6 +520,8 @@ describe('stream ingestion', { concurrency: 4 }, () => {
     const rig = await StreamRig.forTest(t);
     const clients = [new StreamClient(() => elapse(1, 'a slow actor')), new StreamClient(() => elapse(1, 'a slow actor'))];
     for (const clusters of clients) await rig.open({ clusters });
+    // `open` resolves before the first pull.
+    await eventually(async () => (await rig.manager.consumers.info('ORDERS', 'protogate')).num_waiting >= clients.length, PATIENT);
     await Promise.all(texts(500).map((text) => rig.publish('a', text)));
     await handled(rig);
     const counts = clients.map(({ calls }) => calls.length);

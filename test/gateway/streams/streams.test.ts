@@ -70,8 +70,11 @@ describe('a gateway with a stream and its dead letters', () => {
     assert.equal((await read('wrong')).status, 403);
     await client.publish('other.anna', 'hush: no JSON');
     const state = async () => (await (await read('operator')).json()) as GatewayState;
-    await eventually(async () => (await state()).routes[1]?.lastError !== undefined);
-    const { routes, streams, deadLetters, config } = await state();
+    const { routes, streams, deadLetters, config } = await eventually(async () => {
+      const current = await state();
+      // The state leaves out the numbers that the server has not reported within 200 ms.
+      return [current.routes[1]?.lastError, current.streams, current.deadLetters].includes(undefined) ? false : current;
+    });
     assert.deepEqual(
       routes.map(({ source, target, codes }) => [source, target, codes]),
       [
