@@ -4,6 +4,7 @@ import { after, afterEach, before, beforeEach, describe, it, test } from 'node:t
 import { type NatsConnection as Client, connect, headers, type Msg, type MsgHdrs } from 'nats';
 import { Registry } from 'prom-client';
 import { API_ERRORS } from '../../../src/common/errors.ts';
+import { within } from '../../../src/common/waiting.ts';
 import type { GrainReply } from '../../../src/gateway/api/cluster-client.ts';
 import { NatsConnection } from '../../../src/gateway/nats/client/connection.ts';
 import type { Message } from '../../../src/gateway/nats/client/message.ts';
@@ -386,6 +387,8 @@ describe('the NATS API', () => {
     const hold = (i: number, bytes: number) => ask(`grain.K.${i}.Hold`, '', { 'X-A': 'x'.repeat(bytes) });
     assert.match(errorOf(await hold(0, 10_000), 'TOO_LARGE'), /the limit is 10000/);
     const replies = Array.from({ length: 20 }, (_, i) => hold(i, 9000));
+    // A request that arrives after `release` would be held forever.
+    await eventually(() => assert.equal(countsOf(bridge).requests, 21));
     await eventually(() => countsOf(bridge).errors > 5);
     assert.ok(clusters.calls.length < 12);
     clusters.release();
@@ -396,10 +399,11 @@ describe('the NATS API', () => {
     await connection.close();
     // One actor can use two thirds of the limit.
     bridge = await openBridge({ maxInFlight: 14 });
-    const slow = Array.from({ length: 10 }, () => ask('grain.K.i.Wait', '300'));
+    const slow = Array.from({ length: 10 }, () => ask('grain.K.i.Hold', 'held'));
     const shed = await Promise.all(Array.from({ length: 20 }, () => ask('grain.K.i.Echo')));
     for (const answer of shed) errorOf(answer, 'SHED');
-    for (const answer of await Promise.all(slow)) assert.equal(answer.json<Echo>().text, '300');
+    clusters.release();
+    for (const answer of await Promise.all(slow)) assert.equal(answer.json<Echo>().text, 'held');
     assert.equal((await echoOf('grain.K.i.Echo')).kind, 'K');
   });
 
@@ -444,23 +448,33 @@ describe('the NATS API', () => {
   });
 
   it('drains: accepts no new requests, and replies to those in flight', async () => {
-    const slow = Array.from({ length: 5 }, () => ask('grain.K.i.Wait', '400'));
+    const slow = Array.from({ length: 5 }, () => ask('grain.K.i.Hold', 'held'));
     await eventually(() => assert.equal(countsOf(bridge).inFlight, 5));
     const drained = bridge.drain();
     assert.deepEqual(bridge.status(), { ready: false, detail: 'draining, 5 calls in flight' });
     await eventually(() => assert.rejects(ask('grain.K.i.Echo'), { code: '503' }));
+    assert.equal(
+      await within(
+        drained.then(() => 'drained'),
+        100,
+      ),
+      undefined,
+      'waits for the calls',
+    );
+    clusters.release();
     await drained;
     assert.equal(countsOf(bridge).inFlight, 0);
     await connection.close();
-    for (const answer of await Promise.all(slow)) assert.equal(answer.json<Echo>().text, '400');
+    for (const answer of await Promise.all(slow)) assert.equal(answer.json<Echo>().text, 'held');
   });
 
   it('stops waiting in drain when the signal is aborted', async () => {
-    const slow = ask('grain.K.i.Wait', '600');
+    const slow = ask('grain.K.i.Hold', 'held');
     await eventually(() => assert.equal(countsOf(bridge).inFlight, 1));
     await bridge.drain(AbortSignal.timeout(50));
     assert.equal(countsOf(bridge).inFlight, 1);
-    assert.equal((await slow).json<Echo>().text, '600');
+    clusters.release();
+    assert.equal((await slow).json<Echo>().text, 'held');
   });
 
   it('measures calls by kind and outcome', async () => {
