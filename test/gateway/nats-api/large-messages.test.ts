@@ -102,7 +102,9 @@ describe('large messages', () => {
     assert.ok(handled.indexOf('x.large.other') < 5, handled.join(' '));
   });
 
-  it('are handled in one turn with the small messages behind them', async () => {
+  it('are handled in one turn with the small messages behind them', async (t) => {
+    // A turn ends after 10 ms, also if this process had no processor.
+    t.mock.method(performance, 'now', () => 0);
     add('a.large', MB);
     for (let i = 0; i < 5; i++) add(`a.${i}`, 1);
     while (handled.length === 0) await turn();

@@ -3,11 +3,13 @@ import { it } from 'node:test';
 import { Turns } from '../../../src/gateway/calls/turns.ts';
 import { Conversions } from '../../../src/gateway/programs/conversions.ts';
 
-it('other work runs between expensive conversions of small bodies, and they keep their order', async () => {
+it('other work runs between expensive conversions of small bodies, and they keep their order', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
   const conversions = new Conversions(new Turns(), 'a');
   const order: (number | string)[] = [];
   const convert = (i: number) => () => {
-    for (const end = performance.now() + 10; performance.now() < end; );
+    nowMs += 10;
     order.push(i);
   };
   setImmediate(() => order.push('other'));
