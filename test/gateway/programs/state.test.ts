@@ -172,6 +172,8 @@ describe('the state of a program', () => {
   });
 
   it('is stored if the reply comes after the deadline of the caller, and before the next request', async () => {
+    // The short deadline must not include the load of the state.
+    await exchange('e', {});
     const late = increment('e', { 'Grain-Timeout': '500ms' });
     const request = await program.next();
     assert.equal((await late)['code'], 'TIMEOUT');
