@@ -45,9 +45,9 @@ it('moves to another server when the current one announces its shutdown, without
   await eventually(() => assert.equal(connection.status().detail, `connected to ${staying.url.slice('nats://'.length)}`));
   isOver = true;
   await asking;
-  await leaving.kill();
-  await client.request('grain.K.i.Echo', 'last');
   // The connection reports the move when the new server has processed its subscriptions, which can be after the last reply.
   await eventually(() => assert.deepEqual(changes, [true, true]));
-  assert.deepEqual([connection.reconnects, connection.dropped], [0, 0]);
+  await leaving.kill();
+  await client.request('grain.K.i.Echo', 'last');
+  assert.deepEqual([changes, connection.reconnects, connection.dropped], [[true, true], 0, 0]);
 });
