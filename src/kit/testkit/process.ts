@@ -1,5 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { within } from '../../common/waiting.ts';
@@ -80,9 +81,9 @@ export class ManagedProcess {
     this.#child.stdin.write(`${line}\n`);
   }
 
-  /** Sends a signal. `SIGSTOP` pauses the process, `SIGCONT` resumes it. */
+  /** Sends a signal. `SIGSTOP` pauses the process, `SIGCONT` resumes it. On Linux, the process is paused when this returns. */
   signal(signal: NodeJS.Signals): void {
-    if (this.#running) this.#child.kill(signal);
+    if (this.#running && this.#child.kill(signal) && signal === 'SIGSTOP') blockUntilPaused(this.pid);
   }
 
   /** Sends SIGTERM, and SIGKILL if the process is still running after `graceMs` (default 10000). */
@@ -106,6 +107,25 @@ export class ManagedProcess {
   #addToLog(line: string): void {
     this.#log.push(line);
     if (this.#log.length > this.#keptLines) this.#log.splice(0, this.#log.length - this.#keptLines);
+  }
+}
+
+/** Maximum wait until a process is paused, in ms. */
+const PAUSE_MS = 1000;
+
+/** One thread takes SIGSTOP when it gets a processor. Until then, the other threads can still reply to requests. */
+function blockUntilPaused(pid: number): void {
+  const end = performance.now() + PAUSE_MS;
+  while (isActive(pid) && performance.now() < end) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+}
+
+/** False if the process is paused or has ended. */
+function isActive(pid: number): boolean {
+  try {
+    return /^State:\s*[RSD]/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  } catch {
+    // Only Linux has this file.
+    return false;
   }
 }
 
