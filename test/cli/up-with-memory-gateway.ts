@@ -7,8 +7,10 @@ import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
 // GATEWAY=incomplete: one cluster is joined a second later than the other.
 // GATEWAY=hangs: it never finishes draining or closing. GATEWAY=never-starts: it never finishes starting.
 // GATEWAY=noisy: it logs 2 MB. GATEWAY=forgets: nobody awaits a promise that rejects.
+// CLOCK=slow: `performance.now()` advances 10 ms per second. Timers are not slower.
 
 const behaviour = process.env['GATEWAY'];
+if (process.env['CLOCK'] === 'slow') performance.now = () => process.uptime() * 10;
 
 const start: StartGateway = async (_, { signal, logger }) => {
   logger.debug({}, 'starting');

@@ -9,6 +9,7 @@ import { describe, it } from 'node:test';
 import { ProtogateError } from '../../src/common/errors.ts';
 import { eventually } from '../../src/kit/testkit/index.ts';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
+import { elapse } from '../elapse.ts';
 import { run, spawnCli, start, startInShell } from './run.ts';
 
 const settings = ['name=dotnet', 'dialect=csharp', 'cluster=orders', 'listen=127.0.0.1:0', 'provider.static.members[0]=127.0.0.1:1'];
@@ -114,9 +115,10 @@ describe('protogate up', () => {
     await waitFor(/^ready/m);
     child.kill('SIGTERM');
     await waitFor(/draining/);
-    const timer = setInterval(() => child.kill('SIGTERM'), 100);
+    // Only one more signal: a third one could kill the process while it exits.
+    await elapse(110, 'signals within 100 ms count as one');
+    child.kill('SIGTERM');
     assert.equal(await code, 1);
-    clearInterval(timer);
   });
 
   it('drains when its terminal is closed, also if it gets several SIGHUP', async () => {
@@ -161,7 +163,8 @@ describe('protogate up', () => {
 
   // `timeout` sends the signal to the process and then to its group.
   it('treats two signals at the same time as one', async () => {
-    const { child, code, output, waitFor } = up('hangs', ['--set', 'limits.drainTimeout=500ms']);
+    // On a busy machine, more than 100 ms can pass between the signals.
+    const { child, code, output, waitFor } = up('hangs', ['--set', 'limits.drainTimeout=500ms'], { CLOCK: 'slow' });
     await waitFor(/^ready/m);
     child.kill('SIGTERM');
     // Two signals of the same type could be delivered as one.
