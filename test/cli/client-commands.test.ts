@@ -202,8 +202,14 @@ describe('protogate bench', () => {
     const { call } = clusters;
     t.after(() => Object.assign(clusters, { call }));
     let calls = 0;
-    clusters.call = (request) => call.call(clusters, calls++ === 0 ? request : { ...request, method: 'Fail' });
-    assert.equal((await run(['bench', 'Echo', 'x', 'Say', '--duration', '500ms'], { env })).code, 1);
+    // Calls of the earlier tests can still arrive. They have other identities.
+    clusters.call = (request) =>
+      call.call(clusters, request.identity.startsWith('y') && calls++ > 0 ? { ...request, method: 'Fail' } : request);
+    const { stop, ended } = runUntilStopped(['bench', 'Echo', 'y', 'Say']);
+    // 16 calls run at the same time, so some have ended.
+    await eventually(() => calls > 20);
+    stop();
+    assert.equal((await ended).code, 1);
   });
 
   it('ends after the duration, and counts failed calls', async () => {
