@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, it } from 'node:test';
+import { after, it, mock } from 'node:test';
 import { promisify } from 'node:util';
 import { programInCheckout } from '../../src/kit/testkit/programs.ts';
 import { startHttpApi } from '../gateway/http-api/start-http-api.ts';
@@ -11,6 +11,9 @@ import { run } from './run.ts';
 
 const { http, clusters, url } = await startHttpApi();
 after(() => http.close());
+// The completion waits only 300 ms for the gateway. A busy machine can need more.
+const withoutTimeLimit = () => new AbortController().signal;
+mock.method(AbortSignal, 'timeout', withoutTimeLimit);
 const complete = async (...words: string[]) => {
   const { stdout } = await run(['complete', '--', ...words], { env: { PROTOGATE_URL: url } });
   return stdout.split('\n').slice(0, -1);
@@ -45,7 +48,10 @@ it('works in bash', async (t) => {
   chmodSync(command, 0o755);
   const script = `${(await run(['completion', 'bash'])).stdout}
     COMP_WORDS=(protogate call Echo id S); COMP_CWORD=4; _protogate; echo "\${COMPREPLY[@]}"`;
-  const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}`, PROTOGATE_URL: url };
+  const preload = join(folder, 'preload.cjs');
+  writeFileSync(preload, `AbortSignal.timeout = ${withoutTimeLimit};`);
+  const NODE_OPTIONS = `${process.env['NODE_OPTIONS'] ?? ''} --require "${preload}"`;
+  const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}`, PROTOGATE_URL: url, NODE_OPTIONS };
   // The gateway of this test must respond while the command runs.
   const { stdout } = await promisify(execFile)('bash', ['-c', script], { env });
   assert.equal(stdout, 'Say\n');
