@@ -285,9 +285,10 @@ describe('the dashboard in Chromium', { skip: !CHROMIUM && 'Chromium is not inst
       await row(sequence).getByRole('button', { name: 'Delete' }).focus();
       await page.keyboard.press('Enter');
       await page.getByRole('dialog').getByRole('button', { name: answer }).click();
+      // The page learns later that the dialog is closed, and would then drop a new one. `getByRole` does not find closed dialogs.
+      await page.locator('dialog').waitFor({ state: 'detached' });
     };
     await confirm(17, 'Cancel');
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
     assert.equal(await row(17).count(), 1);
     for (const [deleted, next] of [
       [17, 18],
