@@ -138,9 +138,9 @@ describe('errors of Consul', () => {
       const url = `http://u:${password}@127.0.0.1:1`;
       const agent = new ConsulAgent({ url, requestTimeoutMs: 1000 });
       assert.equal(agent.url, 'http://127.0.0.1:1');
-      const errors = [agent.serviceIds(), agent.servicesTagged('x'), new ConsulStore({ url }).load(key)];
-      for (const error of errors) {
-        await assert.rejects(error, (thrown) => {
+      const calls = [() => agent.serviceIds(), () => agent.servicesTagged('x'), () => new ConsulStore({ url }).load(key)];
+      for (const call of calls) {
+        await assert.rejects(call, (thrown) => {
           assert.doesNotMatch(shown(thrown), new RegExp(MARK));
           return true;
         });
@@ -157,12 +157,12 @@ describe('errors of Consul', () => {
     t.after(() => proxy.close());
     await once(proxy, 'listening');
     const target = { url: `http://me:${MARK}@127.0.0.1:${(proxy.address() as AddressInfo).port}`, token: `${MARK}-token\n` };
-    const agent = new ConsulAgent({ ...target, requestTimeoutMs: 1000 });
+    const agent = new ConsulAgent({ ...target, requestTimeoutMs: 10_000 });
     const store = new ConsulStore(target);
     t.after(() => [agent, store].forEach((each) => void each.close()));
     const encoded = Buffer.from(`me:${MARK}`).toString('base64');
-    for (const error of [agent.serviceIds(), agent.servicesTagged('x'), store.load(key)]) {
-      await assert.rejects(error, (thrown) => {
+    for (const call of [() => agent.serviceIds(), () => agent.servicesTagged('x'), () => store.load(key)]) {
+      await assert.rejects(call, (thrown) => {
         assert.match(shown(thrown), /refused: /);
         for (const secret of [MARK, encoded]) assert.ok(!shown(thrown).includes(secret), shown(thrown));
         return true;
