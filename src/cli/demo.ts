@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import { writeJson } from '../common/output.ts';
 import { stderrLogger } from '../common/stderr-logger.ts';
 import { pause, unlessAborted } from '../common/waiting.ts';
-import { freePort } from '../kit/testkit/index.ts';
 import type { CliContext } from './context.ts';
 import { examplesFor } from './demo/examples.ts';
 import { type DemoCluster, DemoSystem, offeredName } from './demo/system.ts';
@@ -35,8 +34,7 @@ export function addDemo(program: Command, context: CliContext): void {
 async function run(system: DemoSystem, context: CliContext, stopped: AbortSignal, json: boolean): Promise<void> {
   const { stdout, stderr, env, start } = context;
   stderr.write('Starting the clusters, and a gateway that joins all of them …\n');
-  const port = await freePort(8080).catch(() => freePort());
-  await system.start(start, stderrLogger(stderr, 'error'), port);
+  await system.start(start, stderrLogger(stderr, 'error'), 8080);
   const dashboard = `http://${system.addresses.http}/`;
   const examples = examplesFor(system.addresses, env['PATH']);
   if (json) writeJson(stdout, { dashboard, missing: system.missing, commands: examples.flatMap(({ commands }) => commands) });

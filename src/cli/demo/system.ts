@@ -67,7 +67,10 @@ export class DemoSystem {
     this.#hasProgram = hasProgram;
   }
 
-  /** Starts all parts. Resolves when the gateway is ready. Call `stop` also if this fails. */
+  /**
+   * Starts all parts. Resolves when the gateway is ready. Call `stop` also if this fails.
+   * @param httpPort if it is in use, the gateway takes any port
+   */
   async start(startGateway: StartGateway, logger: Logger, httpPort = 0): Promise<void> {
     const withoutConsul = problemWith('consul');
     const peers = availablePeers(Object.keys(realNodes) as RealNode[]).map(({ kind, absent = withoutConsul }) => ({ kind, absent }));
@@ -92,7 +95,11 @@ export class DemoSystem {
     // The dashboard selects the first kind. This is Counter, as in the printed commands, if the C# cluster is the first one.
     clusters.sort((a, b) => a.dialect.localeCompare(b.dialect));
     this.clusters = clusters;
-    await this.#startGateway(clusters, nats, startGateway, logger, httpPort);
+    const startAt = (port: number) => this.#startGateway(clusters, nats, startGateway, logger, port);
+    await startAt(httpPort).catch((error) => {
+      if ((toError(error).cause as NodeJS.ErrnoException | undefined)?.syscall !== 'listen') throw error;
+      return startAt(0);
+    });
   }
 
   /** Kills all processes and removes their files. The gateway and the stand-ins run in this process and end with it. */
