@@ -11,7 +11,9 @@ import { BrokenTarget } from './broken-target.ts';
 import { withoutTypes } from './frame-changes.ts';
 import { CSHARP_RELEASES, MUTATIONS } from './mutations.ts';
 
-const options = { destructive: false, strict: true, timeoutMs: 1000 };
+const patient = { destructive: false, strict: true };
+/** For sessions with cases that must fail: these wait for the whole time limit. */
+const options = { ...patient, timeoutMs: 1000 };
 const all = readScenarios();
 const cases = (id: string) => all.filter((scenario) => scenario.id === id);
 
@@ -43,7 +45,7 @@ describe('a node that no longer works correctly', () => {
   it('does not skip cases because a program replies too late to a Touch', async () => {
     const mutation = { forAll: true, send: withoutTypes(/Touched$/) } as const;
     const target = new BrokenTarget({ dialect: 'csharp', diagnostics: false, consulUrl: consul.url, mutation });
-    const runner = new Runner(target, options);
+    const runner = new Runner(target, patient);
     try {
       assert.equal((await runner.run(cases('remote/2.6/no-headers-in-answer')[0]!)).outcome, 'pass');
     } finally {
@@ -54,7 +56,7 @@ describe('a node that no longer works correctly', () => {
 
   it('is started again after its eviction, also if the kit was evicted too', async () => {
     const target = new BrokenTarget({ dialect: 'csharp', diagnostics: false, consulUrl: consul.url, mutation: {} });
-    const runner = new Runner(target, options);
+    const runner = new Runner(target, patient);
     const [scenario] = cases('cluster/0.2/pub-sub-delivery');
     try {
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
@@ -84,7 +86,7 @@ describe('a node that others have started', () => {
     const port = await freePort();
     let peer = await start(port);
     const target = await runningTarget({ cluster, consulUrl: consul.url });
-    const runner = new Runner(target, { ...options, destructive: true, hasContract: true });
+    const runner = new Runner(target, { ...patient, destructive: true, hasContract: true });
     const [scenario] = cases('cluster/0.2/pub-sub-delivery');
     try {
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
