@@ -19,6 +19,8 @@ export class Activity implements ActorMetrics {
   #pending = 0;
   /** Those of `#pending` that wait for the manual clock. */
   #waiting = 0;
+  /** When `settled` last resolved, in ms of `performance.now`. */
+  #settledAt = 0;
 
   /** Resolves when the actors have handled all messages, except those that wait for the manual clock. */
   async settled(): Promise<void> {
@@ -26,7 +28,8 @@ export class Activity implements ActorMetrics {
     let now = performance.now();
     const end = now + MAX_MS;
     let lastStepAt = now;
-    let quietTurns = 0;
+    // The code that ran before this call may have been a slow turn too.
+    let quietTurns = now - this.#settledAt > SLOW_TURN_MS ? -PAUSE_TURNS : 0;
     while (now < end && (quietTurns < QUIET_TURNS || (this.#pending > this.#waiting && now - lastStepAt < PATIENCE_MS))) {
       await nextTurn();
       const turnMs = performance.now() - now;
@@ -38,6 +41,7 @@ export class Activity implements ActorMetrics {
       quietTurns = Math.min(quietTurns, 0);
     }
     this.#waiting = this.#pending;
+    this.#settledAt = now;
   }
 
   /** Called before each message. */

@@ -71,6 +71,19 @@ for (const dialect of ['csharp', 'go'] as const)
       assert.equal(saved.get('other'), 'tick 3');
     });
 
+    it('advances the time step by step also after a slow turn of the event loop', async () => {
+      await using shop = await start(1);
+      const { root, clock } = shop.cluster.system;
+      const times: number[] = [];
+      const pid = root.spawn(Props.fromFunction(({ message }) => void (message === 'tick' && times.push(clock.now()))));
+      for (const ms of [1000, 2000]) clock.setTimer(() => root.send(pid, 'tick'), ms);
+      await Promise.resolve();
+      // The actor has started in this turn. So mailboxes pause after it.
+      for (const end = performance.now() + 60; performance.now() < end; );
+      await shop.advance(3000);
+      assert.deepEqual(times, [1000, 2000]);
+    });
+
     it('advances the time also while a program calls actors in a loop', async () => {
       await using shop = await start();
       const desk = OrderDeskClient.of(shop.cluster, 'busy');
