@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { ActorSystem, EncodedMessage, PID, Props, Touch, Watch } from '../../../src/member/actor/index.ts';
+import { EncodedMessage, PID, Props, Touch, Watch } from '../../../src/member/actor/index.ts';
 import { registerActorMessages } from '../../../src/member/remote/actor-messages.ts';
 import { Delivery } from '../../../src/member/remote/delivery.ts';
 import { IncomingWatches } from '../../../src/member/remote/incoming-watches.ts';
@@ -11,7 +11,7 @@ import { Replies } from '../../../src/member/remote/replies.ts';
 import { Serialization } from '../../../src/member/remote/serialization.ts';
 import { newRemoteStats } from '../../../src/member/remote/stats.ts';
 import { EMPTY, encodeBatch, OutgoingEnvelope, readFrame, type WireBatch } from '../../../src/member/wire/index.ts';
-import { quiet } from '../actor/support.ts';
+import { ManualClock, openSystem, quiet } from '../actor/support.ts';
 
 const GOSSIP = 'cluster.GossipRequest';
 const PUBLISH = 'cluster.PubSubBatchTransport';
@@ -23,8 +23,7 @@ class GossipRequest {}
 
 /** Creates a `Delivery` as in a cluster member, and one actor. `got` contains the types of the messages that the actor received. */
 function node(t: TestContext, maxWaitingBytes: number, delayFrames?: () => Promise<void>) {
-  const system = new ActorSystem();
-  t.after(() => system.shutdown());
+  const { system } = openSystem(t);
   const got: string[] = [];
   system.root.spawnNamed(
     Props.fromFunction(({ message }) => {
@@ -39,7 +38,8 @@ function node(t: TestContext, maxWaitingBytes: number, delayFrames?: () => Promi
     proofRequests.push(address);
     proof = id;
   };
-  const peers = new KnownPeers({ clock: system.clock, requestProof });
+  // With a real clock, the request for a proof would be repeated after 100 ms.
+  const peers = new KnownPeers({ clock: new ManualClock(), requestProof });
   t.after(() => peers.close());
   peers.setMembers(new Map());
   const stats = newRemoteStats();
@@ -142,7 +142,8 @@ describe('frames from outside the cluster', () => {
     const { delivery, peers, got, prove } = node(t, 2 ** 30);
     peers.setMembers(new Map([[ADDRESS, 'former']]));
     const caller = peers.createCaller(MEMBER, ADDRESS);
-    delivery.deliver(batch([PUBLISH, EMPTY], [GOSSIP, EMPTY], ['test.Beside', EMPTY]), caller, () => {});
+    const frame = batch([PUBLISH, EMPTY], [GOSSIP, EMPTY], ['test.Beside', EMPTY]);
+    await new Promise<void>((resolve) => void (delivery.deliver(frame, caller, resolve) && resolve()));
     peers.setMembers([
       [ADDRESS, MEMBER],
       [ADDRESS, 'former'],

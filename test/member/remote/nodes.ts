@@ -1,11 +1,12 @@
-import { ActorSystem, EncodedMessage, type PID, Props } from '../../../src/member/actor/index.ts';
+import { ActorSystem, type ActorSystemOptions, EncodedMessage, type PID, Props } from '../../../src/member/actor/index.ts';
 import { Remote, type RemoteOptions } from '../../../src/member/remote/index.ts';
 
 /** Starts a node without a cluster. It has an `echo` actor, like every peer program. */
 export async function startNode(
   options: RemoteOptions = {},
+  systemOptions: ActorSystemOptions = {},
 ): Promise<{ system: ActorSystem; remote: Remote; echo: PID; stop(): Promise<void> }> {
-  const system = new ActorSystem();
+  const system = new ActorSystem(systemOptions);
   const remote = new Remote(system, options);
   await remote.start();
   const echo = system.root.spawnNamed(

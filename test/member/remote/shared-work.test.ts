@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { eventually } from '../../../src/kit/testkit/index.ts';
-import { EncodedMessage, PID, Props } from '../../../src/member/actor/index.ts';
+import { EncodedMessage, PID, Props, TurnDispatcher } from '../../../src/member/actor/index.ts';
 import { HELLO_TYPES, hello, startNode } from './nodes.ts';
 
 it('a node replies to the first of many messages before it has handled all of them, so that both nodes work at the same time', async (t) => {
@@ -17,7 +17,8 @@ it('a node replies to the first of many messages before it has handled all of th
 });
 
 it('a node sends many messages without a reply in one frame', async (t) => {
-  const [target, host] = await Promise.all([startNode(), startNode()]);
+  // With a real clock, a stall of this process would end the turn, and the frame with it.
+  const [target, host] = await Promise.all([startNode(), startNode({}, { dispatcher: new TurnDispatcher(300, () => 0) })]);
   t.after(() => Promise.all([target.stop(), host.stop()]));
   for (const { remote } of [target, host]) remote.guard.declareTypes(HELLO_TYPES);
   let received = 0;
