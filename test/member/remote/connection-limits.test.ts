@@ -218,10 +218,13 @@ describe('an unknown client on the gRPC port', () => {
 
     it('is disconnected, but an idle peer is not', async () => {
       const { port, frames } = await listen({ silentConnectionMs: 500 });
-      const peer = connectClient(port);
-      const quiet = peer.call().stream;
-      quiet.write(message(CONNECT));
-      await once(quiet, 'data');
+      // The limit also applies to this handshake. If this process stalls, the peer must connect again.
+      const { peer, quiet } = await eventually(() => {
+        const peer = connectClient(port);
+        const { stream: quiet, status } = peer.call();
+        quiet.write(message(CONNECT));
+        return Promise.race([once(quiet, 'data').then(() => ({ peer, quiet })), status.then(() => false as const)]);
+      });
       const withoutHttp2 = connect(port, '127.0.0.1');
       const withoutCall = connectClient(port).session;
       const withoutConnect = connectClient(port);

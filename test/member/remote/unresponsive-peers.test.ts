@@ -32,11 +32,16 @@ async function assertNoOpenSockets(t: TestContext, respond: (socket: Socket) => 
   const server = secure ? createTlsServer({ cert: tls?.cert, key: tls?.key, ALPNProtocols: ['h2'] }, take) : createServer(take);
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const node = await startNode({ handshakeTimeoutMs: 300, dialAttempts: 3, dialBackoffMs: 1, ...(tls && { tls }) });
+  const node = await startNode({ handshakeTimeoutMs: 300, dialAttempts: 3, dialBackoffMs: 1, holdMs: 0, ...(tls && { tls }) });
   t.after(() => Promise.all([node.stop(), new Promise((resolve) => server.close(resolve))]));
   const { port } = server.address() as AddressInfo;
-  const request = node.system.root.requestAsync(new PID(`127.0.0.1:${port}`, 'echo'), hello('x'), { timeoutMs: 60_000 });
-  await assert.rejects(request, { code: 'UNREACHABLE' });
+  const target = new PID(`127.0.0.1:${port}`, 'echo');
+  // If this process stalls, an attempt can time out before the server has seen it.
+  for (let requests = 1; requests <= 3 && dialled < 3; requests++) {
+    const request = node.system.root.requestAsync(target, hello('x'), { timeoutMs: 60_000 });
+    await assert.rejects(request, { code: 'UNREACHABLE' });
+    assert.equal(node.remote.stats.dials, 3 * requests);
+  }
   assert.ok(dialled >= 3, `dialled ${dialled} times`);
   await eventually(() => open.size === 0);
 }
