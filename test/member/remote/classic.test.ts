@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { eventually } from '../../../src/kit/testkit/index.ts';
+import { eventually, freePort } from '../../../src/kit/testkit/index.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
 import { LocalAddresses } from '../../../src/member/remote/local-addresses.ts';
 import { Status, type StreamStatus } from '../../../src/member/remote/transport.ts';
@@ -41,7 +41,8 @@ describe('a node for Kotlin nodes', () => {
   });
 
   test('remains in the cluster when most Kotlin nodes were unreachable and return', async (t) => {
-    const nodes = [await startKotlinNode(t), await startKotlinNode(t)];
+    // Reserved ports: another program could get a port while its node is down.
+    const nodes = [await startKotlinNode(t, { port: await freePort() }), await startKotlinNode(t, { port: await freePort() })];
     const cluster = await joinClassic(t, nodes);
     for (const node of nodes) await node.kill();
     await eventually(() => cluster.members.length === 1);
