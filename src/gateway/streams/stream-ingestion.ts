@@ -147,8 +147,8 @@ export class StreamIngestion {
   #maxAckPending = 0;
   /** Key of the last message that got a reply. */
   #lastRepliedKey: string | undefined;
-  /** Delivery sequence of the last message. Undefined after each start. */
-  #lastDelivery: number | undefined;
+  /** Delivery sequence of the last message. At each start, that of the server. */
+  #lastDelivery = 0;
   #ackWaitTimer: NodeJS.Timeout | undefined;
   #draining = false;
   /** In ms of `performance.now`. */
@@ -253,7 +253,7 @@ export class StreamIngestion {
     this.#acknowledger.sendPending();
     clearInterval(this.#ackWaitTimer);
     this.#ackWaitTimer = setInterval(() => this.#extendAckWait(), ackWaitMs / EXTENSIONS_PER_ACK_WAIT);
-    this.#lastDelivery = undefined;
+    this.#lastDelivery = consumer.delivered.consumer_seq;
     if (this.#options.lease !== undefined) this.#reorderWindow.open();
   }
 
@@ -270,7 +270,7 @@ export class StreamIngestion {
 
   #onMessage(message: StreamMessage): void {
     const { streamSequence: sequence, deliverySequence, deliveryCount, timestampNanos } = this.#infoOf(message);
-    const isNext = this.#lastDelivery === undefined || deliverySequence === this.#lastDelivery + 1;
+    const isNext = deliverySequence === this.#lastDelivery + 1;
     this.#lastDelivery = deliverySequence;
     // A delivery is missing: the server sent that message to a frozen gateway whose pull request was still open. The server will deliver
     // the missing message again, after newer messages.

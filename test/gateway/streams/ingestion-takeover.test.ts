@@ -88,6 +88,23 @@ describe('takeover of a stream', { concurrency: true }, () => {
     }
   });
 
+  it('an ordered stream keeps the order of a key if a frozen gateway gets the first message after the takeover', async (t) => {
+    const rig = await StreamRig.forTest(t);
+    const [clusters, lease] = [new StreamClient(), new ManualLease()];
+    const { ingestion, connection } = await openWithShortAckWait(rig, { clusters, lease });
+    const waiting = (count: number) => eventually(async () => (await ingestion.info()).num_waiting === count, PATIENT);
+    const lost = connection.client!.request('$JS.API.CONSUMER.MSG.NEXT.ORDERS.protogate', '1', { timeout: 60_000, noMux: true });
+    await waiting(1);
+    lease.grant();
+    await waiting(2);
+    // The gateway has asked earlier for outstanding messages. So it knows now that there are none.
+    await ingestion.info();
+    for (const text of ['0', '1']) await rig.publish('a', text);
+    assert.equal((await lost).string(), '0');
+    await eventually(() => clusters.calls.length === 2, PATIENT);
+    assert.deepEqual(clusters.textsOf('a'), ['0', '1']);
+  });
+
   it('an ordered stream keeps the order of each key when its gateway loses the lease and acquires it again', async (t) => {
     const rig = await StreamRig.forTest(t);
     const answers = new Map<string, () => void>();
