@@ -91,6 +91,8 @@ describe('federation', () => {
   });
 
   it('replies with TIMEOUT if the actor does not reply in time', async () => {
+    // The activation must not count towards the short time limit. If it takes too long, the error is UNREACHABLE.
+    assert.equal((await gateway.clusters.where('hello.Slow', 'x', { activate: true })).status, 'OK');
     await assert.rejects(SlowClient.of(go, 'x').sleep({ millis: 20_000 }), { reason: 'TIMEOUT' });
   });
 
@@ -296,10 +298,15 @@ it('a gateway that cannot reach the home cluster leaves the kind to another gate
 
 it('two gateways with opposite entries do not forward a call in a loop', async (t) => {
   const rig = await Rig.forTest(t);
-  await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['go'] }]);
-  await startGateway(rig, [{ kind: 'hello.Hello', from: 'go', to: ['csharp'], as: 'hello.Hello' }]);
+  const gateways = [
+    await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['go'] }]),
+    await startGateway(rig, [{ kind: 'hello.Hello', from: 'go', to: ['csharp'], as: 'hello.Hello' }]),
+  ];
   // Members of both clusters host the kind too. So each gateway has a home for it, and each cluster sends a part of the calls to a gateway.
   const [csharp] = await Promise.all([join(rig, 'csharp', [hello]), join(rig, 'go', [hello])]);
+  // Each gateway has its own watches, which can see the members later.
+  for (const { memberId } of rig.members)
+    await eventually(() => gateways.every(({ clusters }) => clusters.members().some(({ id }) => id === memberId)));
   const greet = (identity: number) => HelloClient.of(csharp, `loop ${identity}`).sayHello({ name: 'x' });
   const results = await Promise.allSettled(Array.from({ length: 40 }, (_, identity) => greet(identity)));
   const errors = results.flatMap((result) => (result.status === 'rejected' ? [String(result.reason.message)] : []));
