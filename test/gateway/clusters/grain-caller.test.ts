@@ -188,7 +188,9 @@ it('says how to call a kind whose name only members of another cluster use', asy
   await assert.rejects(clusters.where('dotnet.Hello', 'i'), { code: 'NO_SUCH_KIND', message });
 });
 
-it('an unknown kind is compared with the hosted ones, but not for each of many wrong calls', async () => {
+it('an unknown kind is compared with the hosted ones, but not for each of many wrong calls', async (t) => {
+  // After 100 ms, a call gets a hint again.
+  t.mock.method(performance, 'now', () => 1000);
   const dotnet = hosting('dotnet', ['shop.Order']);
   const clusters = callerOf([dotnet]);
   const message = 'no member hosts the kind Odrer';
