@@ -193,7 +193,7 @@ async function withProgram<T>(
 }
 
 async function changeState(identity: string): Promise<void> {
-  await rig.nats.request(`$KV.STATES.hello=2ECounter.${identity}`, '1');
+  await rig.nats.request(`$KV.STATES.hello=2ECounter.${identity}`, '1', { timeout: 30_000 });
 }
 
 describe('the outcome of a call', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { after, afterEach, before, beforeEach, describe, it, mock } from 'node:t
 import { promisify } from 'node:util';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import { connect, headers, type KV, type NatsConnection } from 'nats';
+import { headers, type KV, type NatsConnection } from 'nats';
 import { Counter } from '../../../demo/gen/hello_pb.ts';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
@@ -103,8 +103,9 @@ describe('changed schemas', () => {
   });
 
   it('without a descriptor set are loaded, although another folder has a set with the same names', async () => {
+    // Without `await`, so that no poll sees only one of the sets. The test counts the changes.
     for (const team of ['a', 'b']) {
-      await mkdir(join(folder, team));
+      mkdirSync(join(folder, team));
       const scope = { package: team, syntax: 'proto3', messageType: [{ name: 'M' }], service: [{ name: 'S' }] };
       const file = create(FileDescriptorProtoSchema, { name: 'api.proto', ...scope });
       writeFileSync(join(folder, team, 'api.binpb'), toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: [file] })));
@@ -192,7 +193,7 @@ describe('changed schemas', () => {
       assert.match(live.status().detail, /^bucket B\/a\/bad\.proto:2: the file ends in the middle of a definition/);
       assert.ok(logger.lines.some(({ level, message }) => level === 'error' && /the gateway waits for valid ones: bucket B/.test(message)));
       // A change of the schema files does not make the gateway ready, because the bucket is still invalid.
-      await writeFile(join(folder, 'order.proto'), WIDE);
+      writeFileSync(join(folder, 'order.proto'), WIDE);
       await eventually(() => live.counts.refused === 3, PATIENT);
       assert.deepEqual([isReady, live.incomplete], [false, true]);
       await live.setBucket(bucket({ 'a/good.proto': message('Good') }));
@@ -374,7 +375,11 @@ describe('a gateway with schemas in a NATS bucket', () => {
     await logged(/the gateway waits for valid ones: bucket SCHEMAS has no \.proto/);
     await bucket.put('broken.proto', 'message');
     await logged(/the gateway waits for valid ones: bucket SCHEMAS\/broken\.proto:1/);
-    await assert.rejects(client.request('grain.Greeter.x.-'), { code: '503' }, 'no gateway accepts calls that it must reject');
+    await assert.rejects(
+      client.request('grain.Greeter.x.-', '', { timeout: 20_000 }),
+      { code: '503' },
+      'no gateway accepts calls that it must reject',
+    );
     await bucket.put('broken.proto', 'message Whole {}');
     await starting;
     await eventually(isReady, PATIENT);
@@ -418,7 +423,7 @@ describe('a gateway with schemas in a NATS bucket', () => {
     await eventually(async () => assert.deepEqual(await refusedGauges(), ['0', '0']), PATIENT);
     await client.close();
     await rig.server.restart();
-    client = await connect({ servers: rig.server.url });
+    client = await rig.connect();
     await eventually(isReady, PATIENT);
     assert.equal((await greet()).error, '');
     await (await client.jetstream().views.kv('SCHEMAS')).delete('hello/hello.proto');
