@@ -92,7 +92,8 @@ describe('takeover of a stream', { concurrency: true }, () => {
     const rig = await StreamRig.forTest(t);
     const [clusters, lease] = [new StreamClient(), new ManualLease()];
     const { ingestion, connection } = await openWithShortAckWait(rig, { clusters, lease });
-    const waiting = (count: number) => eventually(async () => (await ingestion.info()).num_waiting === count, PATIENT);
+    const waiting = (count: number) =>
+      eventually(async () => (await rig.manager.consumers.info('ORDERS', 'protogate')).num_waiting === count, PATIENT);
     const lost = connection.client!.request('$JS.API.CONSUMER.MSG.NEXT.ORDERS.protogate', '1', { timeout: 60_000, noMux: true });
     await waiting(1);
     lease.grant();
