@@ -4,11 +4,10 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 /**
  * Returns a free TCP port of 127.0.0.1, for programs that cannot choose one themselves. The port is reserved for a minute: programs can
  * listen on it, but the operating system does not assign it to programs that ask for any port.
- * @param wanted returns this port, or rejects if another program uses it. Default: any port
  */
-export async function freePort(wanted = 0): Promise<number> {
+export async function freePort(): Promise<number> {
   // The side that ends a connection first keeps it in the state TIME_WAIT. This state reserves the port.
-  const server = createServer((socket) => socket.end()).listen(wanted, '127.0.0.1');
+  const server = createServer((socket) => socket.end()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   await once(connect(port, '127.0.0.1').resume(), 'close');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
@@ -41,7 +42,10 @@ it('the README shows the output of the demo', { skip: skipWithout('csharp', 'go-
 describe('protogate demo', () => {
   const command = [process.execPath, ...programInCheckout('src/cli/main.ts'), 'demo'];
 
-  it('runs until Ctrl+C, also if npm has started it', async (t) => {
+  it('runs until Ctrl+C, also if npm has started it and its port is in use', async (t) => {
+    const other = createServer().on('error', () => {});
+    other.listen(8080, '127.0.0.1');
+    t.after(() => other.close());
     // With real nodes, if this machine has them
     const variables = { PROTOGATE_PEERS: process.env['PROTOGATE_PEERS'] };
     const { output, signal, hasEnded } = await startStaying(t, ['npm', 'run', 'demo', '--', '--stay'], variables);
