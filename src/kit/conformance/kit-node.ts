@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
 import { within } from '../../common/waiting.ts';
 import type { IncomingHandlers, IncomingStream } from '../../member/remote/index.ts';
+import { freePort } from '../testkit/index.ts';
 import { Inbox } from './inbox.ts';
 import type { Json, Schema } from './schema.ts';
 import { type KitStream, TappedTransport } from './tapped-transport.ts';
@@ -46,7 +47,9 @@ export class PlainNode implements KitNode {
     const node = new PlainNode(options);
     // Form L has a unary handshake (kotlin.md §2).
     const calls = options.schema.form === 'L' ? { Connect: async () => new Uint8Array(0) } : {};
-    const port = await node.transport.listen(options.host, 0, (stream) => node.#accept(stream), calls);
+    // A Kotlin node never connects again to the address of an earlier case (kotlin.md §2). A port of `freePort` is not assigned again soon.
+    const wanted = options.schema.form === 'L' ? await freePort() : 0;
+    const port = await node.transport.listen(options.host, wanted, (stream) => node.#accept(stream), calls);
     node.#address = `${options.host}:${port}`;
     return node;
   }
