@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createConnection } from 'node:net';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { dialectOf, type HealthEntry } from '../../member/providers/consul/entries.ts';
-import { ConsulServer, Peer } from '../testkit/index.ts';
+import { ConsulServer, eventually, Peer } from '../testkit/index.ts';
 import { socketAddressOf } from './socket-address.ts';
 
 /** What the kit needs of a `Peer`. */
@@ -125,6 +125,8 @@ interface StartedNode extends TestedNode {
 }
 
 const KINDS = ['Hello', 'Counter', 'Failing', 'Slow'];
+/** How long Consul may take to list a program that is ready. */
+const LISTED_MS = 5000;
 
 /**
  * A program that the kit starts, and starts again after a crash. Cases without a cluster use a node of their own, because members may treat
@@ -162,9 +164,14 @@ export class ProgramTarget implements Target {
         return `needs Consul: pass --consul, or install it (${toError(error).message})`;
       }
     }
-    this.#member = await this.#running(this.#member, consulUrl);
+    const earlier = this.#member;
+    this.#member = await this.#running(earlier, consulUrl);
     const { address, program, cluster } = this.#member;
-    const listed = (await membersIn({ cluster, consulUrl })).find((member) => member.address === address);
+    const find = async () => (await membersIn({ cluster, consulUrl })).find((member) => member.address === address);
+    // A Go node is ready a second after its start, even if its check does not pass yet.
+    if (this.#member !== earlier)
+      await eventually(async () => !program.process.running || (await find()) !== undefined, { timeoutMs: LISTED_MS }).catch(() => {});
+    const listed = await find();
     return listed === undefined
       ? `the node does not register in Consul as ${cluster}`
       : { ...listed, program, flags: this.#options.args.join(' ') };
