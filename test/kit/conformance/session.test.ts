@@ -61,11 +61,13 @@ describe('a node that no longer works correctly', () => {
     try {
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
       const { cluster, consulUrl } = await target.member();
-      // Consul does the same if the machine was too busy to renew the checks.
-      for (const { Service } of await entriesIn({ cluster, consulUrl })) {
-        await callConsul(consulUrl, 'PUT', `/v1/agent/check/fail/service:${encodeURIComponent(Service.ID)}`);
-      }
-      await eventually(async () => (await entriesIn({ cluster, consulUrl })).length === 0);
+      // Consul does the same if the machine was too busy to renew the checks. A renewal at the same moment hides the failure.
+      await eventually(async () => {
+        const entries = await entriesIn({ cluster, consulUrl });
+        for (const { Service } of entries)
+          await callConsul(consulUrl, 'PUT', `/v1/agent/check/fail/service:${encodeURIComponent(Service.ID)}`);
+        return entries.length === 0;
+      });
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
     } finally {
       await runner.close();
@@ -91,7 +93,8 @@ describe('a node that others have started', () => {
     try {
       assert.equal((await runner.run(scenario!)).outcome, 'pass');
       const [evicting] = cases('cluster/1.6/own-check-in-go');
-      assert.equal((await runner.run({ ...evicting!, needsProgram: false })).evicted, true);
+      // The case has no effect if the node renews its check before its own watch has seen the failure.
+      await eventually(async () => (await runner.run({ ...evicting!, needsProgram: false })).evicted === true, { timeoutMs: 60_000 });
       const isListed = async () => (await entriesIn({ cluster, consulUrl: consul.url })).some(({ Service }) => Service.Port === port);
       await eventually(isListed);
       const searches = mock.method(target, 'member');
