@@ -95,7 +95,7 @@ export class RequestOrigins {
       return slot.origin;
     }
     if (now > slot.periodEndMs) {
-      slot.earlierAdvance = slot.advance;
+      slot.earlierAdvance = now > slot.periodEndMs + UNIQUE_MS ? 0 : slot.advance;
       slot.advance = 0;
       slot.periodEndMs = now + UNIQUE_MS;
     }

@@ -138,5 +138,6 @@ describe('the origin of a request', () => {
     assert.deepEqual(originsOf(3, 1004, 3), [0, 0, 2], 'too far behind');
     assert.deepEqual(originsOf(3, 4, 5, 3, 4), [0, 0, 0, 0, 4], 'a second one');
     assert.deepEqual(originsOf(3, 400_000, 5, 4, 5), [0, 0, 2, 3, 4], 'a busy slot');
+    assert.deepEqual(originsOf(3, 400_000, 5, '601000', 6), [0, 0, 2, 0], 'a slot that is no longer busy');
   });
 });
