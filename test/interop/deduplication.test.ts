@@ -124,7 +124,7 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     for (const replies of await Promise.all(['slow', 'conflict', 'slow conflict'].map(twice))) assert.deepEqual(replies, ['12', '1212']);
   });
 
-  it('is applied once if it waits in an activation that ends after a failed write, while C# looks up the actor again', async (t) => {
+  it('is applied once if it waits in an activation that ends after a failed write, also if it is sent again just then', async (t) => {
     const lookup = deferred();
     const { afterStop } = Activations.prototype;
     t.mock.method(Activations.prototype, 'afterStop', function (this: Activations, identity: string, kind: string, then: () => void) {
@@ -132,12 +132,18 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
       if (waits && kind === 'Failing') lookup.resolve();
       return waits;
     });
+    // The activation ends while C# looks up the actor for the repetition.
     failing.stopping = () => lookup.promise;
     failing.between = async (_, self) => {
-      if (failing.runs.length > 1) return;
       const { cell } = cluster.system.registry.get(self) as ActorProcess;
       await eventually(() => cell!.mailbox.length > 0, TIMEOUT);
       t.mock.method(failing.store, 'save', () => Promise.reject(new ProtogateError('UNREACHABLE', 'no leader')), { times: 1 });
+      const discarded = t.mock.method(cell!, 'discardUserMessage');
+      // One more copy arrives for the activation that has ended, while the next one handles the call.
+      failing.between = () => {
+        failing.between = () => {};
+        cluster.system.root.send(self, discarded.mock.calls[0]!.arguments[0]);
+      };
     };
     // It gets the error of the store, after its first step.
     const first = request(peer, 'Failing', 'a').catch(() => {});

@@ -39,6 +39,8 @@ interface DeadLetterOptions {
   readonly metrics?: ActorMetrics | undefined;
 }
 
+const requestOf = (sender: PID) => `${sender}/${sender.requestId}`;
+
 /** Receives the messages for processes that do not exist (remote.md §5.2, §5.5). */
 export class DeadLetterProcess implements Process {
   readonly #registry: ProcessRegistry;
@@ -46,6 +48,8 @@ export class DeadLetterProcess implements Process {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #metrics: ActorMetrics | undefined;
+  /** For each request: the last reply that is expected for it. */
+  readonly #expected = new Map<string, Promise<void>>();
   #count = 0;
 
   constructor(registry: ProcessRegistry, options: DeadLetterOptions) {
@@ -67,7 +71,18 @@ export class DeadLetterProcess implements Process {
     const sender = senderOf(messageOrEnvelope);
     // A response to a response could loop between two nodes.
     if (sender === undefined || messageOf(messageOrEnvelope) instanceof DeadLetterResponse) return;
+    if (this.#expected.size > 0 && this.#expected.has(requestOf(sender))) return;
     this.#registry.get(sender).sendUserMessage(sender, new DeadLetterResponse(target));
+  }
+
+  /**
+   * Until `replied` resolves, other copies of this request get no DeadLetterResponse, because one copy has a receiver.
+   * @param replied must not reject
+   */
+  expectReply(sender: PID, replied: Promise<void>): void {
+    const request = requestOf(sender);
+    this.#expected.set(request, replied);
+    void replied.then(() => this.#expected.get(request) === replied && this.#expected.delete(request));
   }
 
   /**

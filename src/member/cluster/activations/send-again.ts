@@ -2,8 +2,7 @@ import { toError } from '../../../common/errors.ts';
 import { headersOf, messageOf, senderOf } from '../../actor/index.ts';
 import { codedErrorInfo } from '../../dialects/index.ts';
 import { hasSecretForm } from '../../remote/replies.ts';
-import { REPEATING } from '../../remote/request-origins.ts';
-import { callIdOf, callIdToPassOn } from '../calls/call-id.ts';
+import { callIdToPassOn } from '../calls/call-id.ts';
 import type { ClusterInit } from './kind.ts';
 
 /** The deadline of the caller is unknown. This is the time limit for the next activation, in ms. */
@@ -17,8 +16,8 @@ export function sendAgain({ cluster, identity, kind }: ClusterInit, envelope: un
   const [sender, headers] = [senderOf(envelope), headersOf(envelope)];
   const callId = callIdToPassOn(cluster, headers, sender);
   if (sender === undefined || hasSecretForm(sender.id) || callId === undefined) return false;
-  const { root } = cluster.system;
-  cluster.request(identity, kind, messageOf(envelope), { callId, headers, timeoutMs: TIMEOUT_MS }).then(
+  const { root, deadLetters } = cluster.system;
+  const replied = cluster.request(identity, kind, messageOf(envelope), { callId, headers, timeoutMs: TIMEOUT_MS }).then(
     (reply) => root.send(sender, reply),
     (thrown: unknown) => {
       // Without a reply, C# sends the call again with the same id. Go would wait until its deadline.
@@ -27,14 +26,7 @@ export function sendAgain({ cluster, identity, kind }: ClusterInit, envelope: un
       root.send(sender, cluster.dialect.grain.errorReply(codedErrorInfo('UNREACHABLE', text)));
     },
   );
+  // A repetition of C# may be on its way to the activation that ends.
+  if (sender.requestId !== 0) deadLetters.expectReply(sender, replied);
   return true;
-}
-
-/**
- * Whether the caller keeps the id of this call only as long as it gets no dead letter: C# without a key. Without a reply, it sends the call again after
- * 5 s. If a dead letter arrives just then, it sends the call with both ids (cluster.md §5.7).
- */
-export function resendsWithoutReply({ cluster }: ClusterInit, envelope: unknown): boolean {
-  const sender = senderOf(envelope);
-  return sender?.origin?.startsWith(REPEATING) === true && callIdOf(cluster, headersOf(envelope), sender)?.source === 'sender';
 }

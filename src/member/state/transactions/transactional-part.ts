@@ -28,7 +28,6 @@ import {
   partsOf,
   REENTRANT,
   replyError,
-  resendsWithoutReply,
   sendAgain,
 } from '../../cluster/index.ts';
 import { isPendingRequest } from '../../remote/guard.ts';
@@ -110,14 +109,12 @@ export class TransactionalPart implements ActorPart {
     this.#postponed = undefined;
   }
 
-  /** After a failed write, also a call that has only waited here needs its id: another activation can apply another copy of it. */
+  /** After a conflict or a failed write, also a call that has only waited here needs its id: another activation can apply another copy of it. */
   onUndelivered(envelope: unknown): boolean {
-    const { failure } = this.transactions;
+    if (this.transactions.failure === undefined) return false;
     const message = messageOf(envelope);
     // Other messages concern only this activation, such as the end of a batch of a topic.
-    if (failure === undefined || message instanceof Touch || this.#serialize(message) === undefined) return false;
-    // If the store is down, the next activation would not help yet.
-    return failure.reason === 'STATE_CONFLICT' ? sendAgain(this.init, envelope) : resendsWithoutReply(this.init, envelope);
+    return !(message instanceof Touch) && this.#serialize(message) !== undefined && sendAgain(this.init, envelope);
   }
 
   #postpone(ctx: Context, until: Promise<unknown>, resume: () => void | Promise<void>): void {
