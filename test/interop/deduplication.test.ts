@@ -32,7 +32,7 @@ class Steps {
   /** The identities whose method has begun, once for each time. */
   readonly runs: string[] = [];
   /** Runs between the two steps. */
-  between: (identity: string, self: PID) => unknown = () => {};
+  between: (identity: string, ctx: Context) => unknown = () => {};
   stopping: () => unknown = () => {};
 
   kind = (names = 'Steps'): ClusterKind => ({
@@ -46,7 +46,7 @@ class Steps {
           if (!(ctx.message instanceof EncodedMessage)) return;
           this.runs.push(init.identity);
           await state.save(`${state.value}1`);
-          await this.between(init.identity, ctx.self);
+          await this.between(init.identity, ctx);
           await state.save(`${state.value}2`);
           ctx.respond(new EncodedMessage(answer.typeName, Buffer.from(`\n${String.fromCharCode(state.value.length)}${state.value}`)));
         },
@@ -113,8 +113,13 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
   });
 
   it('is applied once by an actor with stored state, also if the activation ends with a conflict', async () => {
-    steps.between = async (identity, self) => {
-      if (steps.runs.filter((each) => each === identity).length > 1) return;
+    let sendLateCopy = () => {};
+    steps.between = async (identity, { self, messageOrEnvelope }) => {
+      const runs = steps.runs.filter((each) => each === identity).length;
+      // A copy arrives for the activation that has ended, while the next one handles the call.
+      if (identity === 'conflict' && runs === 1) sendLateCopy = () => cluster.system.root.send(self, messageOrEnvelope);
+      if (identity === 'conflict' && runs === 2) sendLateCopy();
+      if (runs > 1) return;
       const { cell } = cluster.system.registry.get(self) as ActorProcess;
       if (identity !== 'conflict') await eventually(() => cell!.mailbox.length > 0, TIMEOUT);
       if (identity !== 'slow') await steps.overtake(identity);
@@ -124,7 +129,7 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     for (const replies of await Promise.all(['slow', 'conflict', 'slow conflict'].map(twice))) assert.deepEqual(replies, ['12', '1212']);
   });
 
-  it('is applied once if it waits in an activation that ends after a failed write, also if it is sent again just then', async (t) => {
+  it('is applied at most once if it waits in an activation that ends after a failed write', async (t) => {
     const lookup = deferred();
     const { afterStop } = Activations.prototype;
     t.mock.method(Activations.prototype, 'afterStop', function (this: Activations, identity: string, kind: string, then: () => void) {
@@ -134,22 +139,20 @@ describe('a request that a C# caller repeats after 5 s without a reply', { skip:
     });
     // The activation ends while C# looks up the actor for the repetition.
     failing.stopping = () => lookup.promise;
-    failing.between = async (_, self) => {
+    failing.between = async (_, { self }) => {
+      if (failing.runs.length > 1) return;
       const { cell } = cluster.system.registry.get(self) as ActorProcess;
       await eventually(() => cell!.mailbox.length > 0, TIMEOUT);
       t.mock.method(failing.store, 'save', () => Promise.reject(new ProtogateError('UNREACHABLE', 'no leader')), { times: 1 });
-      const discarded = t.mock.method(cell!, 'discardUserMessage');
-      // One more copy arrives for the activation that has ended, while the next one handles the call.
-      failing.between = () => {
-        failing.between = () => {};
-        cluster.system.root.send(self, discarded.mock.calls[0]!.arguments[0]);
-      };
     };
-    // It gets the error of the store, after its first step.
-    const first = request(peer, 'Failing', 'a').catch(() => {});
+    const fields = { kind: 'Failing', identity: 'a', type: 'hello.HelloRequest', json: { name: 'x' }, raw: true, timeoutMs: 60_000 };
+    const call = () => peer.call<object>('request', fields, 60_000).then(JSON.stringify, String);
+    // This call stores its first step, and its second write fails.
+    const first = call();
     await eventually(() => failing.runs.length === 1, TIMEOUT);
-    assert.deepEqual([await request(peer, 'Failing', 'a'), await request(peer, 'Failing', 'a')], ['112', '11212']);
-    await first;
+    const replies = await Promise.all([first, call()]);
+    assert.match(await request(peer, 'Failing', 'a'), /^1(12)?12$/);
+    for (const reply of replies) assert.match(reply, /no leader/);
   });
 });
 

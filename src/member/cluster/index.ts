@@ -11,7 +11,7 @@ export {
 } from './activations/actor-parts.ts';
 export { type ClusterInit, type ClusterKind, type KindNames, kindName, type VirtualActor } from './activations/kind.ts';
 export type { Persistence, StateKey, VersionedState } from './activations/persistence.ts';
-export { sendAgain } from './activations/send-again.ts';
+export { failInsteadOfResend, sendAgain } from './activations/send-again.ts';
 export type { GetResult } from './calls/actor-calls.ts';
 export {
   CALL_HEADER,

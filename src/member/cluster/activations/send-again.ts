@@ -1,8 +1,9 @@
 import { toError } from '../../../common/errors.ts';
-import { headersOf, messageOf, senderOf } from '../../actor/index.ts';
+import { EncodedMessage, headersOf, messageOf, senderOf } from '../../actor/index.ts';
 import { codedErrorInfo } from '../../dialects/index.ts';
 import { hasSecretForm } from '../../remote/replies.ts';
 import { callIdToPassOn } from '../calls/call-id.ts';
+import type { GrainError } from '../calls/grain-error.ts';
 import type { ClusterInit } from './kind.ts';
 
 /** The deadline of the caller is unknown. This is the time limit for the next activation, in ms. */
@@ -28,5 +29,18 @@ export function sendAgain({ cluster, identity, kind }: ClusterInit, envelope: un
   );
   // A repetition of C# may be on its way to the activation that ends.
   if (sender.requestId !== 0) deadLetters.expectReply(sender, replied);
+  return true;
+}
+
+/**
+ * For a call that waits in an activation whose write has failed. After a dead letter, C# can send it with its old id and with a new one
+ * (cluster.md §5.7). If this member sent it again, it could be applied long after its caller has given up. So a call of C# without a key gets the
+ * error. Returns false for other messages.
+ */
+export function failInsteadOfResend({ cluster }: ClusterInit, envelope: unknown, error: GrainError): boolean {
+  const sender = senderOf(envelope);
+  if (!sender?.requestId || hasSecretForm(sender.id) || !(messageOf(envelope) instanceof EncodedMessage)) return false;
+  if (callIdToPassOn(cluster, headersOf(envelope), sender) === undefined) return false;
+  cluster.system.root.send(sender, cluster.dialect.grain.errorReply(error));
   return true;
 }

@@ -23,6 +23,7 @@ import {
   COMMITTED,
   callIdOf,
   END_OF_BATCH,
+  failInsteadOfResend,
   type GrainError,
   type PartOwner,
   partsOf,
@@ -109,9 +110,11 @@ export class TransactionalPart implements ActorPart {
     this.#postponed = undefined;
   }
 
-  /** After a conflict or a failed write, also a call that has only waited here needs its id: another activation can apply another copy of it. */
+  /** After a conflict, also a call that has only waited here needs its id: it can repeat a call that another activation has applied. */
   onUndelivered(envelope: unknown): boolean {
-    if (this.transactions.failure === undefined) return false;
+    const { failure } = this.transactions;
+    if (failure === undefined) return false;
+    if (failure.reason !== 'STATE_CONFLICT') return failInsteadOfResend(this.init, envelope, failure);
     const message = messageOf(envelope);
     // Other messages concern only this activation, such as the end of a batch of a topic.
     return !(message instanceof Touch) && this.#serialize(message) !== undefined && sendAgain(this.init, envelope);
