@@ -119,10 +119,11 @@ describe('rows 2 and 3: a Kotlin node loses all messages after its stream has en
 
   test('after the stream was idle', async (t) => {
     const node = await startKotlinNode(t);
-    const cluster = await joinClassic(t, [node], { remote: { silentConnectionMs: 500 } });
-    const ask = () => node.ask(cluster.address, 'Echo/a', 'hello.Add', { delta: 7 }, { timeoutMs: 2000 });
+    // This limit also applies to the handshake, while the test with the large frame keeps this process busy.
+    const cluster = await joinClassic(t, [node], { remote: { silentConnectionMs: 2500 } });
+    const ask = () => node.ask(cluster.address, 'Echo/a', 'hello.Add', { delta: 7 });
     assert.deepEqual(await ask(), reply[0]);
-    await elapse(1000, 'twice silentConnectionMs');
+    await elapse(5000, 'twice silentConnectionMs');
     assert.deepEqual(await ask(), reply[0]);
   });
 });
