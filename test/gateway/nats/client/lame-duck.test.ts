@@ -16,9 +16,19 @@ async function startCluster(t: TestContext): Promise<readonly [NatsServer, NatsS
 
 it('moves to another server when the current one announces its shutdown, without losing requests', async (t) => {
   const [leaving, staying] = await startCluster(t);
-  const connection = new NatsConnection({ url: leaving.url, name: 'test', logger: recordingLogger() });
+  // The old server is slow during the move. So requests are still on their way to it when the new server has the subscription.
+  let onTheirWay: Promise<unknown> | undefined;
+  const info = (_: object, message: string) => {
+    if (!message.includes('announced its shutdown')) return;
+    leaving.pause();
+    onTheirWay = Promise.all(Array.from({ length: 200 }, () => client.request('grain.K.i.Echo', 'late', { timeout: 10_000 })));
+  };
+  const connection = new NatsConnection({ url: leaving.url, name: 'test', logger: { ...recordingLogger(), info } });
   const changes: boolean[] = [];
-  connection.onChange((connected) => changes.push(connected));
+  connection.onChange((connected) => {
+    changes.push(connected);
+    setImmediate(() => leaving.resume());
+  });
   const bridge = grainBridge({ connection, clusters: new EchoClient(), logger: recordingLogger() });
   const client = await connect({ servers: staying.url });
   t.after(async () => {
@@ -44,7 +54,7 @@ it('moves to another server when the current one announces its shutdown, without
   leaving.lameDuck();
   await eventually(() => assert.equal(connection.status().detail, `connected to ${staying.url.slice('nats://'.length)}`));
   isOver = true;
-  await asking;
+  await Promise.all([asking, onTheirWay]);
   // The connection reports the move when the new server has processed its subscriptions, which can be after the last reply.
   await eventually(() => assert.deepEqual(changes, [true, true]));
   await leaving.kill();
