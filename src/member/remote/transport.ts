@@ -29,7 +29,7 @@ export interface StreamHandlers {
 
 /** A `Receive` stream that this node has opened. */
 export interface OutgoingStream {
-  /** `done` is called when the frame was passed to the network, or when the stream has ended. */
+  /** `done` is called when the frame was passed to the network. If the stream ends before, grpc-js may never call it. */
   write(frame: Uint8Array, done: () => void): void;
   /** Half-closes the stream. This node cannot write to it afterwards. */
   end(): void;

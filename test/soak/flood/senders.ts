@@ -1,8 +1,9 @@
 import { Client, type ClientDuplexStream, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc-js';
+import { deferred } from '../../../src/common/waiting.ts';
 import { Cluster, consul as consulProvider } from '../../../src/index.ts';
 import type { DialectName } from '../../../src/member/dialects/index.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
-import type { Connection, OutgoingStream } from '../../../src/member/remote/transport.ts';
+import type { Connection } from '../../../src/member/remote/transport.ts';
 
 /** A connection that writes raw frames to the gateway. */
 export interface Sender {
@@ -26,15 +27,23 @@ const asIs = (bytes: Buffer) => bytes;
 export const NOWHERE = '127.0.0.1:9';
 
 class OpenTransport extends GrpcTransport {
-  readonly streams = new Map<string, OutgoingStream>();
+  readonly writers = new Map<string, Sender['write']>();
 
   override connect(address: string, isSelf?: boolean): Connection {
     const connection = super.connect(address, isSelf);
     return {
       ...connection,
       open: (handlers) => {
-        const stream = connection.open(handlers);
-        this.streams.set(address, stream);
+        const ended = deferred();
+        const stream = connection.open({
+          onFrame: (frame) => handlers.onFrame(frame),
+          onEnd: (status) => {
+            ended.resolve();
+            handlers.onEnd(status);
+          },
+        });
+        // A member cancels its stream if the gateway does not reply in time. A pending write then never ends.
+        this.writers.set(address, (frame) => Promise.race([ended.promise, new Promise<void>((resolve) => stream.write(frame, resolve))]));
         return stream;
       },
     };
@@ -50,7 +59,7 @@ export async function joinAsMember(dialect: DialectName, name: string, consulUrl
     cluster,
     sender: {
       address: cluster.address,
-      write: (frame) => new Promise((resolve) => transport.streams.get(gateway)!.write(frame, resolve)),
+      write: (frame) => transport.writers.get(gateway)!(frame),
       close: async () => {},
     },
   };
