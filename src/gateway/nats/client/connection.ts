@@ -44,8 +44,6 @@ interface ManagedSubscription {
   readonly handler: NatsHandler;
   /** The subscription on the current connection. */
   active: Subscription | undefined;
-  /** The subscription on the connection before. It ends soon after `active` has begun. */
-  previous?: Subscription | undefined;
   isRefused: boolean;
 }
 
@@ -55,8 +53,6 @@ const STABLE_MS = 5000;
 const REFUSED_RETRY_MS = 5000;
 /** A replaced connection stays open for this time, so that replies to earlier requests can still be sent. */
 const RETIRE_DELAY_MS = 5000;
-/** A queue subscription stays on a replaced connection for this time, because other servers may have routed messages to its server. */
-const ROUTE_DELAY_MS = 1000;
 /** Messages are dropped while more bytes than this wait for the server. */
 const MAX_UNSENT_BYTES = 128 * 1024 ** 2;
 
@@ -243,11 +239,10 @@ export class NatsConnection {
     if (this.#socket) this.#activate(subscription, this.#socket);
     return async () => {
       this.#subscriptions.delete(subscription);
-      const { active, previous } = subscription;
+      const { active } = subscription;
       subscription.active = undefined;
-      // Not awaited, because its server may not reply.
-      void drain(previous);
-      await drain(active);
+      // Drain instead of unsubscribe: messages that the server has already sent are still handled.
+      if (active && !active.isClosed()) await active.drain().catch(() => {});
     };
   }
 
@@ -300,11 +295,8 @@ export class NatsConnection {
     const watching = this.#watchStatus(socket, () => leaving.abort());
     this.#dialer.discovered = socket.info?.connect_urls ?? [];
     const previous = this.#socket;
-    const previousSubscriptions = [...this.#subscriptions].map((subscription) => ({ ...subscription }));
-    for (const subscription of this.#subscriptions) {
-      subscription.previous = previous && subscription.active;
-      this.#activate(subscription, socket);
-    }
+    const previousSubscriptions = [...this.#subscriptions].flatMap(({ active }) => active ?? []);
+    for (const subscription of this.#subscriptions) this.#activate(subscription, socket);
     this.#socket = socket;
     this.#liveness = new LivenessProbe(socket, (isAlive) => {
       const change = isAlive ? 'replies again' : 'does not reply: requests wait';
@@ -357,16 +349,11 @@ export class NatsConnection {
   }
 
   /** Closes a replaced connection. Messages that the server has already sent are handled first. */
-  async #retire(socket: NatsSocket, subscriptions: readonly ManagedSubscription[]): Promise<void> {
+  async #retire(socket: NatsSocket, subscriptions: readonly Subscription[]): Promise<void> {
     const { signal } = this.#stop;
     // A server that does not reply must not keep the connection open.
     const atMost = (work: Promise<unknown>) => within(work, RETIRE_DELAY_MS, signal).catch(() => {});
-    // Without a queue group, both connections get each message.
-    const end = async ({ active, queue }: ManagedSubscription) => {
-      if (queue !== undefined) await pause(ROUTE_DELAY_MS, signal);
-      await drain(active);
-    };
-    await atMost(Promise.all(subscriptions.map(end)));
+    await atMost(Promise.allSettled(subscriptions.map((subscription) => subscription.drain())));
     await pause(RETIRE_DELAY_MS, signal);
     await atMost(socket.drain());
     await socket.close();
@@ -430,9 +417,4 @@ export class NatsConnection {
   #limited(event: string, detail?: string): LimitedLogger | undefined {
     return limited(this.#logger, `nats ${event} ${this.#name}`, detail);
   }
-}
-
-/** Unlike `unsubscribe`, this still handles the messages that the server has already sent. Never rejects. */
-async function drain(subscription: Subscription | undefined): Promise<void> {
-  if (subscription?.isClosed() === false) await subscription.drain().catch(() => {});
 }
