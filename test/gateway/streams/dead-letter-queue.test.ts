@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { headers, type JetStreamClient, RetentionPolicy } from 'nats';
+import { AckPolicy, headers, type JetStreamClient, RetentionPolicy } from 'nats';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { Turns } from '../../../src/gateway/calls/turns.ts';
@@ -23,12 +23,7 @@ describe('dead letters', () => {
     rig = await StreamRig.start();
   });
   after(() => rig.stop());
-  afterEach(async () => {
-    const { streams } = rig.manager;
-    await streams.delete('OTHER').catch(() => {});
-    await streams.update('ORDERS', { subjects: ['orders.>'] }).catch(() => streams.add({ name: 'ORDERS', subjects: ['orders.>'] }));
-    await rig.clear();
-  });
+  afterEach(() => rig.clear());
 
   /** Creates one dead letter per message. The ingestion is stopped afterwards, so replayed messages stay in the stream. */
   async function createLetters(...messages: readonly (readonly [text: string, headers?: Readonly<Record<string, string>>])[]) {
@@ -247,9 +242,14 @@ describe('dead letters', () => {
   }
 
   it('count as stored only if the stream has them, not if it remembers their id', async () => {
+    // The durable is in memory, because the deletion of its file can fail: see `StreamRig.clear`.
+    const durable = { durable_name: 'protogate', ack_policy: AckPolicy.Explicit, filter_subject: 'orders.*', max_ack_pending: 64 };
+    const addDurable = () => rig.manager.consumers.add('ORDERS', { ...durable, mem_storage: true });
+    await addDurable();
     const { letters } = await createLetters(['one']);
     const deliverAgain = async () => {
       await rig.manager.consumers.delete('ORDERS', 'protogate');
+      await addDurable();
       const { ingestion } = await rig.open({ clusters: new StreamClient(() => fail('BAD_REQUEST')), deadLetter: DLQ });
       await eventually(() => ingestion.counts().deadLettered === 1, PATIENT);
       await ingestion.drain();

@@ -98,7 +98,7 @@ describe('takeover of a stream', { concurrency: true }, () => {
     await waiting(1);
     lease.grant();
     await waiting(2);
-    // The gateway has asked earlier for outstanding messages. So it knows now that there are none.
+    // The gateway has asked earlier for outstanding messages. So it knows now that no message is outstanding.
     await ingestion.info();
     for (const text of ['0', '1']) await rig.publish('a', text);
     assert.equal((await lost).string(), '0');

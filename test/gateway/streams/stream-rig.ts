@@ -77,7 +77,7 @@ export class StreamRig {
   static async start(): Promise<StreamRig> {
     const rig = new StreamRig(await NatsServer.start({ jetStream: true }));
     await rig.connect();
-    await rig.manager.streams.add({ name: 'ORDERS', subjects: ['orders.>'] });
+    await rig.clear();
     return rig;
   }
 
@@ -97,20 +97,24 @@ export class StreamRig {
   }
 
   async stop(): Promise<void> {
-    await this.clear();
+    await this.#stopIngestions();
     await this.client.close();
     await this.server.stop();
   }
 
-  /** Stops all ingestions, and deletes durables, messages and other streams. */
+  /**
+   * Stops all ingestions, and leaves only a new stream ORDERS. It does not delete a durable by itself: nats-server 2.9 fails with
+   * "directory not empty" if it writes the durable's state at that moment. For a stream it tries again (`Delete` in filestore.go).
+   */
   async clear(): Promise<void> {
+    await this.#stopIngestions();
+    for await (const name of this.manager.streams.names()) await this.manager.streams.delete(name);
+    await this.manager.streams.add({ name: 'ORDERS', subjects: ['orders.>'] });
+  }
+
+  async #stopIngestions(): Promise<void> {
     await Promise.all(this.#ingestions.splice(0).map((ingestion) => ingestion.drain(AbortSignal.timeout(5000))));
     await Promise.all(this.#connections.splice(0).map((connection) => connection.close()));
-    for await (const { config } of this.manager.streams.list()) {
-      if (config.name !== 'ORDERS') await this.manager.streams.delete(config.name);
-    }
-    for await (const { name } of this.manager.consumers.list('ORDERS')) await this.manager.consumers.delete('ORDERS', name);
-    await this.manager.streams.purge('ORDERS');
   }
 
   async publish(key: string, text: string, given: Readonly<Record<string, string>> = {}): Promise<number> {
