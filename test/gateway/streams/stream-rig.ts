@@ -103,7 +103,7 @@ export class StreamRig {
   }
 
   /**
-   * Stops all ingestions, and leaves only a new stream ORDERS. It does not delete a durable by itself: nats-server 2.9 fails with
+   * Stops all ingestions, and leaves only a new stream ORDERS. It does not delete a single durable: nats-server 2.9 fails with
    * "directory not empty" if it writes the durable's state at that moment. For a stream it tries again (`Delete` in filestore.go).
    */
   async clear(): Promise<void> {
