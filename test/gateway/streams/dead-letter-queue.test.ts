@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { AckPolicy, headers, type JetStreamClient, RetentionPolicy } from 'nats';
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../../src/common/logger.ts';
@@ -23,6 +23,11 @@ describe('dead letters', () => {
     rig = await StreamRig.start();
   });
   after(() => rig.stop());
+  // Skips one sequence of ORDERS. Otherwise a message has the same sequence in the stream, in the durable and as a dead letter.
+  beforeEach(async () => {
+    await rig.publish('a', 'skipped');
+    await rig.manager.streams.purge('ORDERS');
+  });
   afterEach(() => rig.clear());
 
   /** Creates one dead letter per message. The ingestion is stopped afterwards, so replayed messages stay in the stream. */

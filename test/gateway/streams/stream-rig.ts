@@ -103,8 +103,8 @@ export class StreamRig {
   }
 
   /**
-   * Stops all ingestions, and leaves only a new stream ORDERS. It does not delete a single durable: nats-server 2.9 fails with
-   * "directory not empty" if it writes the durable's state at that moment. For a stream it tries again (`Delete` in filestore.go).
+   * Stops all ingestions, and leaves only a new stream ORDERS. Durables are deleted with their stream: nats-server 2.9 can fail to delete
+   * a durable while it writes its state ("directory not empty"), but it retries the deletion of a stream (`Delete` in filestore.go).
    */
   async clear(): Promise<void> {
     await this.#stopIngestions();
