@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { EXPECTED, ExpectedFailures } from '../../../src/kit/conformance/expected.ts';
-import { readScenarios } from '../../../src/kit/conformance/scenario.ts';
+import { readScenarios, type Scenario } from '../../../src/kit/conformance/scenario.ts';
 import { ConsulServer, seededRandom } from '../../../src/kit/testkit/index.ts';
 import { appliesTo, BrokenNodes, type NodeName } from './broken-nodes.ts';
 import { MUTATIONS } from './mutations.ts';
@@ -47,6 +47,7 @@ describe('the cases of the conformance kit', () => {
         .map(({ item }) => item);
     const names = shuffled(new Set(failures.map(([, { node }]) => node).filter(isLocal))) as NodeName[];
     const problems: string[] = [];
+    const again: Scenario[] = [];
     const consul = await ConsulServer.start();
     const correct = new BrokenNodes(consul.url, 5000);
     try {
@@ -60,13 +61,21 @@ describe('the cases of the conformance kit', () => {
           if (!(await fails()) && !(await fails()))
             problems.push(`${id} passes on the node that ${name}: run \`npm run seen-failing -- ${id}\``);
           const reason = name === 'protogate' ? undefined : await correct.failureOf(scenario, 'protogate');
-          if (reason !== undefined) problems.push(`${id} fails on a correct node: ${reason}`);
+          if (reason === undefined) return;
+          t.diagnostic(`${id} runs again: ${reason}`);
+          again.push(scenario);
         };
         const checks = names.slice(i, i + NODES).flatMap((name) => {
           const ids = shuffled(failures.filter(([, { node }]) => node === name).map(([id]) => id));
           return ids.slice(0, isSoak ? undefined : CASES).map((id) => check(id, name));
         });
         await Promise.all(checks).finally(() => broken.close());
+      }
+      // All nodes share this process, which can be too slow for a case. As in `runSession`, the case runs again, alone and on a new node.
+      for (const scenario of again) {
+        const alone = new BrokenNodes(consul.url, 5000);
+        const reason = await alone.failureOf(scenario, 'protogate').finally(() => alone.close());
+        if (reason !== undefined) problems.push(`${scenario.id} fails on a correct node: ${reason}`);
       }
     } finally {
       await correct.close();
