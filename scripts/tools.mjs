@@ -36,6 +36,7 @@ export const peers = {
     program: join(peersFolder, 'csharp', 'peer'),
     remedy: `point PROTOGATE_PEERS at the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz, or run interop/csharp/build.sh`,
   },
+  'go-old': goPeer('go-old'),
   'go-p': goPeer('go-p'),
   'go-p2': goPeer('go-p2'),
   'go-s': goPeer('go-s'),

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds bin/go-p, bin/go-p2 and bin/go-s, or only the given ones (`build.sh s`). Works from any directory; unchanged sources cost a second.
+# Builds bin/go-old, bin/go-p, bin/go-p2 and bin/go-s, or only the given ones (`build.sh s`). Works from any directory; unchanged sources cost a second.
 set -eu
 cd "$(dirname "$0")"
 
@@ -13,6 +13,6 @@ fi
 # GOTOOLCHAIN=local: an old toolchain is an error here, not a silent download of a newer one.
 # -p=2: the build is heavy, and others share the machine.
 export GOTOOLCHAIN=local
-for state in ${*:-p p2 s}; do
-	(cd "$state" && go build -p=2 -trimpath -buildvcs=false -ldflags='-s -w' -o "../bin/go-$state" .)
+for state in ${*:-p p2 old s}; do
+	(cd "$state" && go build -tags="$state" -p=2 -trimpath -buildvcs=false -ldflags='-s -w' -o "../bin/go-$state" .)
 done

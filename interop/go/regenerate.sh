@@ -1,26 +1,34 @@
 #!/bin/sh
-# Developer step: makes hello/ and gateway/ of p and s anew, from hello.proto and ../../proto/gateway. Building does not need it.
-# Each module's own generators are used, driven by buf of the npm packages. Needs Go on the PATH, and `npm install`.
+# Generates hello/ and gateway/ of each module with the generators of its own revision. Building does not need it.
+# `regenerate.sh --check` changes nothing, and fails if the committed code differs. Needs Go on the PATH, and `npm install` for buf.
 set -eu
 cd "$(dirname "$0")"
-plugins=$(mktemp -d)
-trap 'rm -rf "$plugins"' EXIT
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export GOTOOLCHAIN=local
 
 # Folder for the code, then what buf generates from.
 generate() {
-	out=$1
+	out=$work/code/$1
 	shift
-	plugin() { printf '{"local":"%s/%s/%s","out":"%s","opt":"paths=source_relative"}' "$plugins" "$state" "$1" "$out"; }
-	../../node_modules/.bin/buf generate "$@" \
-		--template "{\"version\":\"v2\",\"plugins\":[$(plugin protoc-gen-go),$(plugin protoc-gen-go-grain)]}"
+	plugin() { printf '{"local":"%s/%s/%s","out":"%s","opt":"paths=source_relative"}' "$work" "$state" "$1" "$out"; }
+	../../node_modules/.bin/buf generate "$@" --template "{\"version\":\"v2\",\"plugins\":[$(plugin protoc-gen-go),$(plugin "$grains")]}"
 }
 
-for state in p s; do
-	for plugin in google.golang.org/protobuf/cmd/protoc-gen-go \
-		github.com/asynkron/protoactor-go/protobuf/protoc-gen-go-grain; do
-		(cd "$state" && GOTOOLCHAIN=local go build -o "$plugins/$state/" "$plugin")
-	done
-	generate "$state/hello" hello.proto
-	generate "$state" ../../proto --path ../../proto/gateway/nats.proto
-	gofmt -w "$state"/hello/*.go "$state"/gateway/*.go
+for state in old p p2 s; do
+	grains=protoc-gen-go-grain
+	[ $state != old ] || grains=protoc-gen-gograinv2
+	(cd $state && go build -o "$work/$state/" google.golang.org/protobuf/cmd/protoc-gen-go "github.com/asynkron/protoactor-go/protobuf/$grains")
+	generate $state/hello hello.proto
+	# The old generator cannot use a type of another file.
+	[ $state != old ] || continue
+	generate $state ../../proto --path ../../proto/gateway/nats.proto
+done
+
+if [ "${1:-}" != --check ]; then
+	cp -R "$work/code/." .
+	exit
+fi
+for folder in */hello */gateway; do
+	diff -r -u -x go.mod "$folder" "$work/code/$folder"
 done

@@ -58,7 +58,7 @@ require (
 )
 
 replace (
-	protogate/gateway => ../p/gateway
-	protogate/hello => ../p/hello
+	protogate/gateway => ./gateway
+	protogate/hello => ./hello
 	protogate/peer => ../peer
 )

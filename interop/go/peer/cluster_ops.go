@@ -11,28 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
-
-	"protogate/gateway"
 )
-
-func (n *node) request(c *command) (any, error) {
-	m, err := c.message()
-	if err != nil {
-		return nil, err
-	}
-	var sent any = m
-	if !c.Raw {
-		b, err := proto.Marshal(m)
-		if err != nil {
-			return nil, err
-		}
-		sent = &cluster.GrainRequest{MethodIndex: c.Method, MessageData: b}
-	}
-	start := time.Now()
-	r, err := n.cluster.Request(c.Identity, c.Kind, sent, n.timeout(c), n.withKey(c.Key))
-	n.failed(err, c.Identity, c.Kind)
-	return answer(r, err, start)
-}
 
 // timeout returns an option that replaces all call options by new ones. The library shares its default options, so changes would persist.
 func (n *node) timeout(c *command) cluster.GrainCallOption {
@@ -55,32 +34,6 @@ func (n *node) withKey(key string) cluster.GrainCallOption {
 		}
 	}
 	return cluster.WithContext(actor.NewRootContext(n.system, nil, withKey))
-}
-
-// nats calls the kind Nats of the gateways with the generated Go client, as a grain of this node would.
-func (n *node) nats(c *command) (any, error) {
-	m, err := c.message()
-	if err != nil {
-		return nil, err
-	}
-	client := gateway.GetNatsGrainClient(n.cluster, c.Identity)
-	var r proto.Message
-	start := time.Now()
-	switch request := m.(type) {
-	case *gateway.PublishRequest:
-		r, err = client.Publish(request, n.timeout(c))
-	case *gateway.RequestRequest:
-		r, err = client.Request(request, n.timeout(c))
-	case *gateway.PublishToStreamRequest:
-		r, err = client.PublishToStream(request, n.timeout(c))
-	default:
-		return nil, errors.New("nats takes requests of the service gateway.Nats")
-	}
-	if e := new(cluster.GrainErrorResponse); errors.As(err, &e) {
-		return object{"reason": e.Reason, "message": e.Message, "metadata": e.Metadata, "noResponders": gateway.IsNoResponders(err)}, nil
-	}
-	n.failed(err, c.Identity, "Nats")
-	return answer(r, err, start)
 }
 
 // failed calls the AfterFailure hook if a request failed.

@@ -85,7 +85,6 @@ var clusterOps = map[string]op{
 	"where":          (*node).where,
 	"members":        (*node).members,
 	"publish":        (*node).publish,
-	"nats":           (*node).nats,
 	"subscribe":      (*node).subscribe,
 	"unsubscribe":    (*node).unsubscribe,
 	"gossip-set":     (*node).gossipSet,

@@ -5,26 +5,49 @@ import (
 	"strings"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"protogate/hello"
 )
 
+// grain is the generated code of one kind.
+type grain struct {
+	file   protoreflect.FileDescriptor
+	kind   func(idle time.Duration) *cluster.Kind
+	client func(c *cluster.Cluster, identity string) any
+}
+
+// generated combines the generated functions of a kind with our implementation of its methods.
+func generated[Methods, Client any](
+	file protoreflect.FileDescriptor,
+	newKind func(func() Methods, time.Duration, ...actor.PropsOption) *cluster.Kind,
+	getClient func(*cluster.Cluster, string) Client,
+	create func() Methods,
+) grain {
+	return grain{
+		file:   file,
+		kind:   func(idle time.Duration) *cluster.Kind { return newKind(create, idle) },
+		client: func(c *cluster.Cluster, identity string) any { return getClient(c, identity) },
+	}
+}
+
+var grains = map[string]grain{
+	"Hello":   generated(hello.File_hello_proto, hello.NewHelloKind, hello.GetHelloGrainClient, func() hello.Hello { return &helloGrain{} }),
+	"Counter": generated(hello.File_hello_proto, hello.NewCounterKind, hello.GetCounterGrainClient, func() hello.Counter { return &counterGrain{} }),
+	"Failing": generated(hello.File_hello_proto, hello.NewFailingKind, hello.GetFailingGrainClient, func() hello.Failing { return &failingGrain{} }),
+	"Slow":    generated(hello.File_hello_proto, hello.NewSlowKind, hello.GetSlowGrainClient, func() hello.Slow { return &slowGrain{} }),
+}
+
 // grainKinds returns the generated kinds that the --kinds flag names.
 func grainKinds(names string, idle time.Duration) (kinds []*cluster.Kind, err error) {
 	for _, name := range strings.FieldsFunc(names, func(r rune) bool { return r == ',' }) {
-		switch name {
-		case "Hello":
-			kinds = append(kinds, hello.NewHelloKind(func() hello.Hello { return &helloGrain{} }, idle))
-		case "Counter":
-			kinds = append(kinds, hello.NewCounterKind(func() hello.Counter { return &counterGrain{} }, idle))
-		case "Failing":
-			kinds = append(kinds, hello.NewFailingKind(func() hello.Failing { return &failingGrain{} }, idle))
-		case "Slow":
-			kinds = append(kinds, hello.NewSlowKind(func() hello.Slow { return &slowGrain{} }, idle))
-		default:
+		g, ok := grains[name]
+		if !ok {
 			return nil, fmt.Errorf("unknown kind %q", name)
 		}
+		kinds = append(kinds, g.kind(idle))
 	}
 	return kinds, nil
 }
@@ -87,8 +110,7 @@ func (g *counterGrain) ReceiveDefault(ctx cluster.GrainContext) {
 type failingGrain struct{ base }
 
 func (*failingGrain) Fail(*hello.HelloRequest, cluster.GrainContext) (*hello.HelloResponse, error) {
-	return nil, cluster.NewGrainErrorResponse(cluster.ErrorReason_FAILED_PRECONDITION, "failing on purpose").
-		WithMetadata(map[string]string{"kind": "Failing"})
+	return nil, failedPrecondition("failing on purpose", map[string]string{"kind": "Failing"})
 }
 
 func (*failingGrain) Crash(*hello.HelloRequest, cluster.GrainContext) (*hello.HelloResponse, error) {

@@ -24,7 +24,7 @@ import (
 
 // Revision contains the differences between the builds.
 type Revision struct {
-	State string // "p", "p2" or "s"
+	State string // "old", "p", "p2" or "s"
 
 	// AfterFailure runs after a failed cluster request. Optional.
 	AfterFailure func(c *cluster.Cluster, identity, kind string)
@@ -78,9 +78,7 @@ func Main(rev Revision) {
 		usage("no such lookup in this library: " + o.lookup)
 	}
 	n := &node{rev: rev, client: o.client}
-	n.system = actor.NewActorSystem(actor.WithLoggerFactory(func(s *actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: o.log})).With("system", s.ID)
-	}))
+	n.system = newSystem(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: o.log})))
 	n.system.EventStream.Subscribe(func(e any) {
 		if t, ok := e.(*cluster.ClusterTopology); ok {
 			n.topology.Store(t)
@@ -121,7 +119,7 @@ func (n *node) start(o *options) {
 		usage(err.Error())
 	}
 	if o.topicStore != "" {
-		kinds = append(kinds, topicStore{o.topicStore}.kind(n.system.Logger()))
+		kinds = append(kinds, topicStore{o.topicStore}.kind(n.system))
 	}
 	n.cluster = cluster.New(n.system, cluster.Configure(o.cluster, provider, disthash.New(), remoteConfig,
 		cluster.WithKinds(kinds...),

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -17,8 +16,8 @@ import (
 // topicStore keeps the subscribers of each topic in a file, so that they survive the process.
 type topicStore struct{ dir string }
 
-func (s topicStore) kind(logger *slog.Logger) *cluster.Kind {
-	create := func() actor.Actor { return cluster.NewTopicActor(s, logger) }
+func (s topicStore) kind(system *actor.ActorSystem) *cluster.Kind {
+	create := func() actor.Actor { return newTopicActor(s, system) }
 	return cluster.NewKind(cluster.TopicActorKind, actor.PropsFromProducer(create))
 }
 

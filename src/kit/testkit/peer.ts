@@ -7,8 +7,11 @@ import { inCheckout, isExecutable, programInCheckout } from './programs.ts';
 
 /** Nodes that join clusters: C# 1.8.0, and Go from 2024-03 (`go-p`), 2024-08 (`go-p2`) and 2026-01 (`go-s`). */
 export type MemberKind = 'csharp' | 'go-p' | 'go-p2' | 'go-s';
-/** The nodes in other languages, and a node of protogate itself. Kotlin nodes have no cluster. */
-export type PeerKind = MemberKind | 'kotlin' | 'protogate';
+/**
+ * The nodes in other languages, and a node of protogate itself. Kotlin nodes have no cluster. `go-old` is a member from 2023-04, for tests
+ * of the grain code that was generated then.
+ */
+export type PeerKind = MemberKind | 'go-old' | 'kotlin' | 'protogate';
 
 interface PeerProgram {
   readonly path: string;
@@ -28,6 +31,7 @@ const programs: Record<PeerKind, PeerProgram> = {
     remedy: `not found: set PROTOGATE_PEERS to the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz, or run interop/csharp/build.sh. Then run node scripts/prepare.mjs`,
     errorLine: / (fail|crit): /,
   },
+  'go-old': goPeer('go-old'),
   'go-p': goPeer('go-p'),
   'go-p2': goPeer('go-p2'),
   'go-s': goPeer('go-s'),

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ConsulServer } from '../../../src/kit/testkit/consul.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
-import { availablePeers, type MemberKind, Peer, type PeerOptions, skipWithout } from '../../../src/kit/testkit/peer.ts';
+import { availablePeers, Peer, type PeerOptions, skipWithout } from '../../../src/kit/testkit/peer.ts';
 
-const languages: Record<MemberKind, string> = { csharp: 'csharp', 'go-p': 'go', 'go-p2': 'go', 'go-s': 'go' };
+const languages = { csharp: 'csharp', 'go-old': 'go', 'go-p': 'go', 'go-p2': 'go', 'go-s': 'go' };
 let consul: ConsulServer;
 
 before(async () => {
@@ -18,7 +18,7 @@ async function start(t: TestContext, options: Partial<PeerOptions> & Pick<PeerOp
   return peer;
 }
 
-for (const kind of Object.keys(languages) as MemberKind[]) {
+for (const kind of Object.keys(languages) as (keyof typeof languages)[]) {
   test(`${kind} peer joins, calls its own Hello grain, reports errors, and leaves`, { skip: skipWithout(kind) }, async (t) => {
     const peer = await start(t, { kind, cluster: `self-${kind}`, kinds: ['Hello'] });
     const { memberId, address } = await peer.ready;
