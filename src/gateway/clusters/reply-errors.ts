@@ -5,6 +5,7 @@ import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member
 import { toApiError } from '../api/api-error.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
+import { parsePayload } from '../transcode/json-text.ts';
 
 // An error has three forms: the reply of a program, the error reply of its actor, and the error for a caller of the NATS or HTTP API.
 
@@ -28,14 +29,21 @@ export function requestName(subject: string, replySubject: string): string {
 /** The gateway that hosts a program cannot reach this program, NATS or the bucket. The program itself cannot cause this error. */
 export class ProgramUnavailable extends ProtogateError {}
 
-/** Returns the error in the reply of a program. Undefined if the reply is not an error. */
-export function errorInReply({ headers, data, subject: replySubject }: Message, subject: string): GrainError | undefined {
+/**
+ * Returns the error in the reply of a program. Undefined if the reply is not an error.
+ * @param ignoreCase also read keys such as `Message` and `Retryable`, as .NET writes them
+ */
+export function errorInReply(
+  { headers, data, subject: replySubject }: Message,
+  subject: string,
+  ignoreCase: boolean,
+): GrainError | undefined {
   if (headers === undefined) return undefined;
   const values = new Map(Array.from(headers, ([name, [value = '']]) => [name.toLowerCase(), value]));
   const code = values.get('grain-error') || values.get('nats-service-error-code');
   const description = values.get('nats-service-error');
   if (!code && description === undefined) return undefined;
-  const body = readBody(data);
+  const body = readBody(data, ignoreCase);
   // Another gateway has this code for all errors of its actors. The body has their own reason.
   const reason = printable((code === 'GRAIN_FAILED' ? textOf(body.reason) : code) ?? '').slice(0, MAX_REASON_LENGTH);
   const message = withoutReason(printable(description || (textOf(body.message) ?? '')), reason) || reason || 'the program has failed';
@@ -73,15 +81,18 @@ function isSetupError(thrown: unknown): thrown is ProtogateError {
   return thrown instanceof ProtogateError && thrown.code === 'CONFIG_INVALID';
 }
 
-/** A body in any other form is the message. */
-function readBody(data: Uint8Array): ErrorBody {
+/** A body in any other form is the message. So is a body that has a key twice, because nobody knows which value counts. */
+function readBody(data: Uint8Array, ignoreCase: boolean): ErrorBody {
   if (data.length > MAX_BODY_BYTES) return {};
-  const text = Buffer.from(data).toString();
+  const asText = { message: Buffer.from(data).toString() };
   try {
-    const body: unknown = JSON.parse(text);
-    return typeof body === 'object' && body !== null && KEYS.some((key) => key in body) ? body : { message: text };
+    const entries = entriesOf(parsePayload(data) as object)
+      .map(([key, value]) => [ignoreCase ? key.toLowerCase() : key, value] as const)
+      .filter(([key]) => key === 'refused' || KEYS.some((known) => known === key));
+    const body = Object.fromEntries(entries);
+    return Object.keys(body).length === entries.length && KEYS.some((key) => key in body) ? body : asText;
   } catch {
-    return { message: text };
+    return asText;
   }
 }
 

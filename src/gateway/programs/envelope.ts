@@ -21,14 +21,24 @@ export function writeEnvelope(state: Uint8Array | null, message: Uint8Array): Ui
   return Buffer.concat([START, state ?? NULL, MIDDLE, message, END]);
 }
 
-/** An empty body has neither part. @throws ProtogateError BAD_REQUEST */
-export function readEnvelope(body: Uint8Array): ReplyEnvelope {
+/**
+ * An empty body has neither part.
+ * @param ignoreCase also accept `State` and `Message`, as .NET writes them
+ * @throws ProtogateError BAD_REQUEST
+ */
+export function readEnvelope(body: Uint8Array, ignoreCase: boolean): ReplyEnvelope {
   if (body.length === 0) return { state: undefined, message: body };
   const { text } = parseJson(body);
   if (!text.trimStart().startsWith('{')) throw new ProtogateError('BAD_REQUEST', FORM);
   const parts: { state?: string; message?: string } = {};
-  for (const [key, value] of membersOf(text)) {
-    if ((key !== 'state' && key !== 'message') || key in parts) throw new ProtogateError('BAD_REQUEST', FORM);
+  for (const [written, value] of membersOf(text)) {
+    const key = written.toLowerCase();
+    // Other keys are not quoted. They can be a part of the state.
+    if (key !== 'state' && key !== 'message') throw new ProtogateError('BAD_REQUEST', FORM);
+    if (key in parts)
+      throw new ProtogateError('BAD_REQUEST', `the body has "${key}" twice, the second time as "${written}": send only one`);
+    if (key !== written && !ignoreCase)
+      throw new ProtogateError('BAD_REQUEST', `the body has the key "${written}": write "${key}", or set fieldNames: ignoreCase`);
     parts[key] = value;
   }
   const { state, message = 'null' } = parts;

@@ -144,7 +144,7 @@ export class Program {
   callWithState(call: ProgramCall, state: ProgramState, startNext: () => void): Promise<EncodedMessage> {
     const exchange: Exchange = (json, commit) =>
       this.#exchange(call, json, async (reply) => {
-        const { state: next, message } = this.#convert(call, reply, readEnvelope);
+        const { state: next, message } = this.#convert(call, reply, (body) => readEnvelope(body, this.#options.transcoder.ignoreCase));
         // Before the state is stored, so that an invalid reply changes nothing.
         const output = this.#convert(call, message, (body) => this.#outputOf(call, body));
         this.#checkState(next?.length ?? 0);
@@ -203,7 +203,7 @@ export class Program {
     const { subject } = call;
     const problem = headerProblem(reply.headers);
     if (problem !== undefined) throw new ProtogateError('GRAIN_FAILED', `the reply from ${subject} is invalid: ${problem}`);
-    const error = errorInReply(reply, subject);
+    const error = errorInReply(reply, subject, this.#options.transcoder.ignoreCase);
     if (isNotApplied(error)) call.copies--;
     if (error !== undefined) throw error;
     this.#checkSize(`the reply from ${subject}`, reply.data.length);
