@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.ts';
 import { withRemedy } from '../../common/problem.ts';
 import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
+import { isFrameworkType } from '../../member/remote/index.ts';
 import { type ConfigProblem, inEach } from '../config/problem.ts';
 import { ProgramSubject } from '../config/program-subject.ts';
 import type { GatewayConfig, MembershipConfig, ProgramConfig } from '../config/schema.ts';
@@ -31,6 +32,12 @@ export function findProgramSchemaProblems(
     const problem =
       findKindProblem(kind, schemas) ?? (isClusterDialect(dialect) ? undefined : findSharedArgument(schemas.findService(kind)));
     if (problem !== undefined) yield { key: 'kind', ...problem };
+    for (const { name, output } of schemas.findService(kind)?.methods ?? [])
+      if (isFrameworkType(output))
+        yield {
+          key: 'kind',
+          ...withRemedy(`${name} returns ${output}, a message of Proto.Actor itself`, 'rename this message, or wrap it in another one'),
+        };
     const nameOf = (other: string) => dialect.grain.kindNameOf(serviceOf(other));
     const name = nameOf(kind);
     for (const [index, other] of programs.slice(0, position).entries()) {

@@ -7,7 +7,7 @@ import type { KindMethod } from '../api/cluster-client.ts';
 import { whyNotProtobuf } from '../transcode/foreign-message.ts';
 
 /** The framework messages that need a translation: calls, empty replies and errors. */
-const GRAIN_TYPE = /^cluster\.Grain/;
+const GRAIN_TYPE = /^cluster\.Grain(Request|Response|ErrorResponse)$/;
 const EMPTY_TYPE = 'google.protobuf.Empty';
 
 export interface TranslationOptions {

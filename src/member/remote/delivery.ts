@@ -14,6 +14,7 @@ import type { Process } from '../actor/process.ts';
 import { blankEnvelope, EMPTY, envelopeCount, type ReceivedEnvelope, readEnvelope, readerOf, type WireBatch } from '../wire/index.ts';
 import { ACTOR_TYPES } from './actor-messages.ts';
 import { isClientAddress } from './clients.ts';
+import { isActorProtocol } from './framework-types.ts';
 import type { IncomingWatches } from './incoming-watches.ts';
 import { AnonymousCaller, type Caller, type KnownPeers } from './known-peers.ts';
 import { isReplyId } from './replies.ts';
@@ -320,7 +321,7 @@ export class Delivery {
     const isRequest = memberRequests.has(typeName);
     const isTopicRequest = topicRequests.has(typeName);
     const isOfMembers = memberTypes.has(typeName) || isTopicRequest;
-    const needsProof = isRequest || isOfMembers || (typeName.startsWith('actor.') && typeName !== ACTOR_TYPES.touch);
+    const needsProof = isRequest || isOfMembers || (isActorProtocol(typeName) && typeName !== ACTOR_TYPES.touch);
     // Streams of Kotlin nodes do not show who opened them. The secret id in a reply proves that the caller may reply.
     if (!needsProof || caller instanceof AnonymousCaller || isReplyId(target.id)) return false;
     const isAtMember = peers.isMember(caller.address);

@@ -8,6 +8,7 @@ import type { PID } from '../actor/pid.ts';
 import { type FrameLimits, MAX_REQUEST_ID, type OutgoingEnvelope } from '../wire/index.ts';
 import { type ActivatorId, GO_ACTIVATOR } from './activators.ts';
 import { ACTOR_TYPES } from './actor-messages.ts';
+import { isFrameworkType } from './framework-types.ts';
 import { readActorPidRequest, SPAWN_REQUEST } from './spawn-messages.ts';
 
 /** Properties of the peers of one cluster. `WireGuard` uses them to refuse messages that would harm a peer. */
@@ -83,9 +84,6 @@ export const PLAIN_PEERS: PeerTraits = {
   memberRequests: new Set(),
 };
 
-const FRAMEWORK_TYPE = /^(actor|remote|cluster(\.\w+)?)\.\w+$/;
-/** Framework types that callers may send: a call of a virtual actor, which every activation can read, and its error reply. */
-const GRAIN_TYPES = new Set(['cluster.GrainRequest', 'cluster.GrainErrorResponse']);
 const MAX_TRUSTED_ACTORS = 16_384;
 const MAX_TRUSTED_BYTES = 16 * 1024 * 1024;
 const MAX_PUBLISHED_TYPES = 16_384;
@@ -267,11 +265,6 @@ export class WireGuard {
  */
 export function isPendingRequest({ id, requestId }: Pick<PID, 'id' | 'requestId'>): boolean {
   return requestId !== 0 || id.startsWith('future$');
-}
-
-/** Whether only the framework itself may send this type. */
-export function isFrameworkType(typeName: string): boolean {
-  return FRAMEWORK_TYPE.test(typeName) && !GRAIN_TYPES.has(typeName);
 }
 
 function untrustedRefusal(typeName: string, serializerId: number): ProtogateError | undefined {

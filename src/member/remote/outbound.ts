@@ -12,6 +12,7 @@ import { EMPTY, OutgoingEnvelope } from '../wire/index.ts';
 import { ACTOR_TYPES } from './actor-messages.ts';
 import type { Endpoints } from './endpoints.ts';
 import { MessageRefused } from './events.ts';
+import { isActorProtocol } from './framework-types.ts';
 import type { PeerTraits, WireGuard } from './guard.ts';
 import type { IncomingWatches } from './incoming-watches.ts';
 import type { Caller, KnownPeers } from './known-peers.ts';
@@ -201,7 +202,7 @@ export class Outbound implements Process {
 
   #senderFor(peer: string, typeName: string, sender: PID | undefined): PID | undefined {
     if (sender !== undefined) return this.#pidFor(peer, sender);
-    return this.#deps.traits.needsSender && !typeName.startsWith('actor.') ? this.#pidFor(peer, NO_SENDER) : undefined;
+    return this.#deps.traits.needsSender && !isActorProtocol(typeName) ? this.#pidFor(peer, NO_SENDER) : undefined;
   }
 
   /**

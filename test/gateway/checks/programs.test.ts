@@ -110,3 +110,16 @@ it('the section programs accepts other gateways, shared buckets and federation',
     [],
   );
 });
+
+it('a program can return a type of the package actor, unless it is one of Proto.Actor', async () => {
+  const schemas = [join(folder, 'actor.proto')];
+  const returning = (type: string) => {
+    writeFileSync(
+      schemas[0]!,
+      `syntax = "proto3"; package actor; service Counter { rpc End (${type}) returns (${type}); } message ${type} {}`,
+    );
+    return problemsOf([{}], { schemas });
+  };
+  assert.deepEqual(await returning('Answer'), []);
+  assert.match((await returning('Stop')).join(), /^programs\[0\].kind End returns actor.Stop, a message of Proto.Actor itself/);
+});

@@ -47,6 +47,12 @@ describe('a call from Go to C#', () => {
   });
 });
 
+it('a type of an application is checked like any other, also if its name begins like that of a call', () => {
+  const status = new EncodedMessage('cluster.GrainStatus', data);
+  assert.throws(() => translation(go, go).request(status), /cannot receive cluster.GrainStatus/);
+  assert.throws(() => translation(go, go).reply(status, undefined), /callers cannot receive/);
+});
+
 describe('a message that Go cannot decode', () => {
   // Go would close the connection, and with it end the calls of others.
   const broken = new EncodedMessage('shop.Order', Buffer.from([0xff]));

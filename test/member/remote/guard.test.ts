@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { EncodedMessage, PID, Terminated, Touched, Unwatch, Watch } from '../../../src/member/actor/index.ts';
 import { csharp } from '../../../src/member/dialects/csharp/index.ts';
@@ -48,6 +49,27 @@ for (const [name, { envelope: traits }] of Object.entries({ csharp, go })) {
         'cluster.pubsub.PubSubBatchTransport',
       ]) {
         refused(envelope(type, there('echo')), false, /not for callers/);
+      }
+    });
+
+    it('refuses each type of the schemas of Proto.Actor, and each one that the peers are known to have', () => {
+      const inSchemas = readdirSync('proto', { recursive: true, encoding: 'utf8' })
+        .filter((file) => /^(common|csharp|go|classic)\b.*\.proto$/.test(file))
+        .map((file) => readFileSync(`proto/${file}`, 'utf8'))
+        .flatMap((text) => Array.from(text.matchAll(/^message (\w+)/gm), ([, type]) => `${/^package (.+);/m.exec(text)![1]}.${type}`));
+      assert.ok(inSchemas.length > 100);
+      for (const type of [...inSchemas, ...traits.knownTypes])
+        if (!/^(google\.protobuf\.|cluster\.Grain(Request|ErrorResponse)$)/.test(type))
+          refused(envelope(type, there('echo')), false, /not for callers/);
+    });
+
+    it('allows the types of an application in the packages of Proto.Actor', () => {
+      const own = new WireGuard(traits, DEFAULT_FRAME_LIMITS);
+      for (const type of ['actor.Answer', 'remote.Answer', 'cluster.Answer', 'cluster.v1.Member', 'cluster.GrainStatus']) {
+        if (name === 'go') assert.match(own.refusal(envelope(type, there('echo')), false)!.message, /not declared/);
+        own.declareTypes([type]);
+        assert.equal(own.refusal(envelope(type, there('echo')), false), undefined);
+        assert.equal(own.contentRefusal(new EncodedMessage(type, new Uint8Array(0))), undefined);
       }
     });
 
