@@ -14,6 +14,7 @@ import {
   tlsSections,
 } from '../gateway/config/index.ts';
 import { loadConfig } from '../gateway/load-config.ts';
+import type { Schemas } from '../gateway/schemas/schemas.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit } from './exit.ts';
 import { type ConfigOptions, configFile, configSources, withConfigOptions } from './options.ts';
@@ -33,15 +34,16 @@ function addCheck(config: Command, context: CliContext): void {
     .addHelpText('after', '\nExample:\n  $ protogate config check -c gateway.yaml')
     .action(async (options: ConfigOptions) => {
       let checked: GatewayConfig;
+      let schemas: Schemas;
       try {
-        checked = await check(options, context);
+        [checked, schemas] = await check(options, context);
       } catch (error) {
         if (!options.json || !(error instanceof ProtogateError && error.code === 'CONFIG_INVALID')) throw error;
         const problems = error instanceof ConfigError ? error.problems : [{ key: '', message: error.message }];
         writeJson(context.stdout, { valid: false, problems });
         throw new Exit(EXIT.usage);
       }
-      const warnings = findDoubts(checked);
+      const warnings = [...findDoubts(checked), ...schemas.doubts.map((doubt) => ({ key: 'schemas', ...doubt }))];
       if (options.json) writeJson(context.stdout, { valid: true, problems: [], ...(warnings.length > 0 && { warnings }) });
       else {
         for (const warning of warnings) context.stderr.write(`warning: ${printable(formatProblem(warning))}\n`);
@@ -51,13 +53,12 @@ function addCheck(config: Command, context: CliContext): void {
     });
 }
 
-async function check(options: ConfigOptions, context: CliContext): Promise<GatewayConfig> {
+async function check(options: ConfigOptions, context: CliContext): Promise<readonly [GatewayConfig, Schemas]> {
   const { config, located } = await loadConfig(configSources(options, context));
   try {
     const expired = Array.from(tlsSections(config), ([key, section]) => findExpiredCertificates(key, section)).flat();
     if (expired.length > 0) throw new ConfigError(expired);
-    loadSchemas(config);
-    return config;
+    return [config, loadSchemas(config)];
   } catch (error) {
     throw located(error);
   }

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { ImportExtension, KindNaming, Target } from '../codegen/index.ts';
 import { ProtogateError, toError } from '../common/errors.ts';
-import { writeJson } from '../common/output.ts';
+import { printable, writeJson } from '../common/output.ts';
 import type { CliContext } from './context.ts';
 import { collect } from './options.ts';
 
@@ -21,7 +21,7 @@ export function addGen(program: Command, { stdout, stderr }: CliContext): void {
   program
     .command('gen')
     .description('generate TypeScript or JavaScript from .proto files: message types, and a grain class and a client for each service')
-    .argument('<file...>', '.proto files, or descriptor sets (.binpb)')
+    .argument('<file...>', '.proto files, descriptor sets (.binpb), or folders of them')
     .requiredOption('--out <folder>', 'output folder, created if missing')
     .option('-I, --include <folder>', 'root folder of imports and of output paths (repeatable)', collect, [])
     .addOption(
@@ -44,7 +44,8 @@ export function addGen(program: Command, { stdout, stderr }: CliContext): void {
     .action(async (paths: string[], { out, include, json, ...how }: GenOptions) => {
       const { generate } = await loadGenerator();
       const onLeftOut = (rpc: string) => void stderr.write(`skipping ${rpc}: streaming RPCs are not supported\n`);
-      const files = generate({ paths, includes: include, onLeftOut, ...how }).map(({ name, content }) => ({
+      const onDoubt = (text: string) => void stderr.write(`warning: ${printable(text)}\n`);
+      const files = generate({ paths, includes: include, onLeftOut, onDoubt, ...how }).map(({ name, content }) => ({
         path: join(out, name),
         content,
       }));

@@ -2,6 +2,7 @@ import { ScalarType } from '@bufbuild/protobuf';
 import { Edition, FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { createEcmaScriptPlugin, type GeneratedFile, type Plugin, type Printable, type Schema } from '@bufbuild/protoplugin';
 import { VERSION } from '../common/version.ts';
+import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
 import { wire as values, varintSize } from '../member/wire/index.ts';
 
 type File = Schema['files'][number];
@@ -59,7 +60,7 @@ function wellKnownTypes({ messages, services }: File): Message[] {
 }
 
 function isWellKnown({ file }: Message): boolean {
-  return file.proto.package === 'google.protobuf';
+  return PROTOC_FILES.has(file.proto.name);
 }
 
 export function unaryMethods({ methods }: Service): readonly Service['methods'][number][] {

@@ -3,7 +3,8 @@ import { CodeGeneratorRequestSchema, type FileDescriptorProto } from '@bufbuild/
 // Not a documented entry point, but the version is pinned, and this avoids a separate process for each run.
 import { protocGenEs } from '@bufbuild/protoc-gen-es/dist/cjs/src/protoc-gen-es-plugin.js';
 import type { Plugin } from '@bufbuild/protoplugin';
-import { BUILT_IN_FILES } from '../gateway/schemas/schema-source.ts';
+import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
+import { typesIn } from '../gateway/schemas/type-names.ts';
 import { codecPlugin } from './codec-plugin.ts';
 import { grainPlugin, type KindNaming } from './grain-plugin.ts';
 import { readSources } from './sources.ts';
@@ -13,7 +14,7 @@ export type ImportExtension = 'js' | 'ts' | 'none';
 export type Target = 'ts' | 'js';
 
 export interface GenerateOptions {
-  /** `.proto` files and descriptor sets (`.binpb`). */
+  /** `.proto` files, descriptor sets (`.binpb`) and folders of both. */
   readonly paths: readonly string[];
   /** Folders to search for imports. */
   readonly includes: readonly string[];
@@ -24,6 +25,8 @@ export interface GenerateOptions {
   readonly importExtension: ImportExtension;
   /** Called for each RPC that is skipped because it is streaming. */
   readonly onLeftOut?: (rpc: string) => void;
+  /** Called for each type name that can have two meanings. */
+  readonly onDoubt?: (text: string) => void;
 }
 
 export interface GeneratedSource {
@@ -44,23 +47,37 @@ export function generate({
   target = 'ts',
   importExtension,
   onLeftOut,
+  onDoubt,
 }: GenerateOptions): readonly GeneratedSource[] {
-  const { files, listed } = readSources(paths, includes);
+  const { files, listed, doubts } = readSources(paths, includes);
+  for (const text of doubts) onDoubt?.(text);
   if (onLeftOut !== undefined) for (const file of files) if (listed.has(file.name)) streamingIn(file).forEach(onLeftOut);
   const common = `target=${target === 'js' ? 'js+dts' : 'ts'},import_extension=${importExtension},elide_plugin_version=true`;
-  const run = (plugin: Plugin, names: readonly string[], parameter: string): readonly GeneratedSource[] => {
-    const protoFile = [...BUILT_IN_FILES, ...files];
-    const request = create(CodeGeneratorRequestSchema, { fileToGenerate: [...names], parameter, protoFile });
-    // The generators use their own copy of protobuf-es. Its types are the same except for their names.
-    return plugin.run(request as unknown as Parameters<Plugin['run']>[0]).file;
-  };
-  const all = files.map(({ name }) => name);
+  const groups = groupsOf(files);
+  const run = (plugin: Plugin, parameter: string, only?: ReadonlySet<string>): readonly GeneratedSource[] =>
+    groups.flatMap(({ names, known }) => {
+      const fileToGenerate = names.filter((name) => only?.has(name) ?? true);
+      const request = create(CodeGeneratorRequestSchema, { fileToGenerate, parameter, protoFile: [...PROTOC_FILES.values(), ...known] });
+      // The generators use their own copy of protobuf-es. Its types are the same except for their names.
+      return plugin.run(request as unknown as Parameters<Plugin['run']>[0]).file;
+    });
   return [
     // Node.js can run TypeScript directly if it contains only erasable syntax.
-    ...run(protocGenEs, all, `${common},erasable_syntax=true`),
-    ...run(codecPlugin, all, common),
-    ...run(grainPlugin, [...listed], `${common},kind_names=${kindNames}`),
+    ...run(protocGenEs, `${common},erasable_syntax=true`),
+    ...run(codecPlugin, common),
+    ...run(grainPlugin, `${common},kind_names=${kindNames}`, listed),
   ];
+}
+
+/** A generator finds types by their full names. If two files define one name, each file is generated alone, with only its imports. */
+function groupsOf(files: readonly FileDescriptorProto[]): readonly { names: readonly string[]; known: readonly FileDescriptorProto[] }[] {
+  const types = files.flatMap((file) => [...typesIn(file).keys()]);
+  if (new Set(types).size === types.length) return [{ names: files.map(({ name }) => name), known: files }];
+  return files.map(({ name }) => {
+    const needed = new Set([name]);
+    for (const file of files.toReversed()) if (needed.has(file.name)) for (const imported of file.dependency) needed.add(imported);
+    return { names: [name], known: files.filter((file) => needed.has(file.name)) };
+  });
 }
 
 function streamingIn(file: FileDescriptorProto): string[] {

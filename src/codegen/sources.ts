@@ -1,69 +1,55 @@
-import { statSync } from 'node:fs';
-import { dirname, isAbsolute, normalize, relative, resolve } from 'node:path';
+import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path';
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
-import { ProtogateError, toError } from '../common/errors.ts';
-import { readProtoSources } from '../gateway/schemas/proto-source.ts';
+import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
 import { readSchemaFiles } from '../gateway/schemas/schema-files.ts';
-import type { SchemaSource } from '../gateway/schemas/schema-source.ts';
+import { refusal, type SchemaSource } from '../gateway/schemas/schema-source.ts';
 
-/** The input of the generators: files by their import names. Each file comes after its imports. */
+/** The input of the generators. Each file has its own name, and comes after its imports. The files of protoc are left out. */
 export interface Sources {
   readonly files: readonly FileDescriptorProto[];
-  /** Import names of the requested files. The other files are their imports. */
+  /** Names of the requested files. The other files are their imports. */
   readonly listed: ReadonlySet<string>;
+  /** Descriptions of the type names that can have two meanings. */
+  readonly doubts: readonly string[];
 }
 
 /**
- * Reads `.proto` files with their imports, and all files of descriptor sets (`.binpb`). The import name of a `.proto` file is its path relative
- * to the first folder of `includes` that contains it, or else its file name.
+ * Reads schemas like the gateway, and gives each file the name from which the paths of its generated files are made. The name of a `.proto`
+ * file is its path in the first folder of `includes` that contains it, or else in the listed folder, or else its file name. If two files
+ * then have one name, all names begin at the common folder of the files.
  *
  * @throws ProtogateError CONFIG_INVALID with the file, and with the line if it is known
  */
 export function readSources(paths: readonly string[], includes: readonly string[]): Sources {
-  const folders = includes.map((folder) => existingFolder(folder));
-  const protos = paths
-    .filter((path) => !path.endsWith('.binpb'))
-    .map((path) => ({ path: existingProto(path), importRoot: homeOf(path, folders) }));
-  const sources = [...readProtoSources(protos, folders), ...readSchemaFiles(paths.filter((path) => path.endsWith('.binpb')))].filter(
-    ({ file }) => file.package !== 'google.protobuf',
-  );
-
-  const origins = new Map<string, string>();
-  for (const { file, origin } of sources) {
-    const other = origins.get(file.name);
-    if (other !== undefined)
-      throw invalid(
-        `${other} and ${origin} have the same import name ${file.name}: pass their common parent folder with -I, or generate them separately`,
-      );
-    if (isAbsolute(file.name) || normalize(file.name).startsWith('..'))
-      throw invalid(`${file.name} would be written outside the output folder`);
-    origins.set(file.name, origin);
+  const sources = readSchemaFiles(paths, undefined, includes).filter(({ file }) => PROTOC_FILES.get(file.name) !== file);
+  const onDisk = sources.filter(({ role, lines }) => role !== 'builtIn' && lines !== undefined);
+  const nameFrom = (folder: string, { origin, file }: SchemaSource): void => {
+    file.name = relative(folder, origin).split(sep).join('/');
+  };
+  for (const source of onDisk) {
+    const folder = includes.find((each) => source.origin.startsWith(join(resolve(each), sep)));
+    if (folder !== undefined) nameFrom(folder, source);
   }
-  const asked = new Set(protos.map(({ path }) => path));
-  const isListed = ({ origin }: SchemaSource): boolean => asked.has(origin) || !origin.endsWith('.proto');
-  return { files: sources.map(({ file }) => file), listed: new Set(sources.filter(isListed).map(({ file }) => file.name)) };
-}
-
-function existingFolder(path: string): string {
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw invalid(`${path} is not a folder`);
-  return resolve(path);
-}
-
-function existingProto(path: string): string {
-  if (!path.endsWith('.proto')) throw invalid(`${path} is neither a .proto file nor a descriptor set (.binpb)`);
-  try {
-    statSync(path);
-  } catch (cause) {
-    throw new ProtogateError('CONFIG_INVALID', `cannot read ${path}: ${toError(cause).message}`, { cause });
+  if (new Set(onDisk.map(({ file }) => file.name.toLowerCase())).size < onDisk.length) {
+    let common = dirname((onDisk[0] as SchemaSource).origin);
+    while (common !== dirname(common) && !onDisk.every(({ origin }) => origin.startsWith(join(common, sep)))) common = dirname(common);
+    for (const source of onDisk) nameFrom(common, source);
   }
-  return resolve(path);
-}
-
-function homeOf(path: string, folders: readonly string[]): string {
-  const absolute = resolve(path);
-  return folders.find((folder) => !relative(folder, absolute).startsWith('..')) ?? dirname(absolute);
-}
-
-function invalid(problem: string): ProtogateError {
-  return new ProtogateError('CONFIG_INVALID', problem);
+  // In lower case, because some file systems ignore the case.
+  const taken = new Set(PROTOC_FILES.keys());
+  for (const { origin, file, imports } of sources) {
+    if (isAbsolute(file.name) || normalize(file.name).startsWith(`..${sep}`))
+      throw refusal(origin, undefined, `${file.name} would be written outside the output folder`, 'give the file a relative name');
+    // Other characters have a meaning in the URL of a module, in a string or in a comment.
+    const stem = file.name.replace(/\.proto$/, '').replace(/[^\p{L}\d ./@+-]/gu, '_');
+    file.name = `${stem}.proto`;
+    for (let n = 2; taken.has(file.name.toLowerCase()); n++) file.name = `${stem}_${n}.proto`;
+    taken.add(file.name.toLowerCase());
+    file.dependency = imports.map((imported) => imported.file.name);
+  }
+  return {
+    files: sources.map(({ file }) => file),
+    listed: new Set(sources.filter(({ role, isCopy }) => role === 'listed' && !isCopy).map(({ file }) => file.name)),
+    doubts: sources.flatMap(({ doubts = [] }) => doubts.map(({ message }) => message)),
+  };
 }

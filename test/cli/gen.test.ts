@@ -55,7 +55,7 @@ describe('protogate gen', () => {
     });
     const lost = await run(['gen', order as string, '--out', out]);
     assert.equal(lost.code, 2);
-    assert.match(lost.stderr, /order\.proto: import "money\.proto" not found: add its folder.*--include/);
+    assert.match(lost.stderr, /order\.proto:1: .*import "money\.proto" \(line 1\) not found: add the folder.*--include/);
     const { code, stdout } = await run(['gen', order as string, '-I', join(folder, 'api'), '-I', join(folder, 'lib'), '--out', out]);
     assert.equal(code, 0);
     assert.deepEqual(
@@ -81,23 +81,20 @@ describe('protogate gen', () => {
   });
 
   it('reports invalid input and then writes no files', async () => {
-    const [broken, a, b, escaping, text] = files({
+    const [broken, escaping, text] = files({
       'bad/broken.proto': 'syntax = "proto3";\nmessage M {\n  string a = ;\n}',
-      'a/same.proto': 'syntax = "proto3"; message A {}',
-      'b/same.proto': 'syntax = "proto3"; message B {}',
       'escaping.binpb': toBinary(
         FileDescriptorSetSchema,
         create(FileDescriptorSetSchema, { file: [{ name: '../../up.proto', syntax: 'proto3', messageType: [{ name: 'M' }] }] }),
       ),
       'notes.txt': '',
-    }) as [string, string, string, string, string];
+    }) as [string, string, string];
     const out = join(folder, 'nothing');
     for (const [args, message] of [
       [[join(folder, 'absent.proto')], /absent\.proto/],
       [[broken], /broken\.proto:3: /],
-      [[a, b], /a\/same\.proto and .*b\/same\.proto have the same import name same\.proto.*-I/],
       [[escaping], /up\.proto would be written outside/],
-      [[text], /notes\.txt is neither/],
+      [[text], /notes\.txt is not a folder, a \.proto file/],
       [[hello, '-I', join(folder, 'absent')], /absent is not a folder/],
       [[hello, '--kind-names', 'mine'], /Allowed choices are both, package\.Service, Service/],
       [[], /missing required argument/],

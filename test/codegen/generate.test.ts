@@ -126,9 +126,9 @@ describe('generated TypeScript', () => {
   it('does not contain imports from other folders than the listed ones', () => {
     const [inside, outside] = [join(folder, 'inside'), join(folder, 'outside')];
     for (const each of [inside, outside]) mkdirSync(each, { recursive: true });
-    writeFileSync(join(outside, 'b.proto'), '');
-    writeFileSync(join(inside, 'a.proto'), 'import "../outside/b.proto";');
-    const message = /"\.\.\/outside\/b\.proto" not found: .*--include/;
+    writeFileSync(join(outside, 'b.proto'), 'message B {}');
+    writeFileSync(join(inside, 'a.proto'), 'import "../outside/b.proto"; message A { optional B b = 1; }');
+    const message = /"\.\.\/outside\/b\.proto" \(line 1\) not found: .*--include/;
     assert.throws(() => run(inside, { paths: [join(inside, 'a.proto')], includes: [] }), { message });
   });
 });

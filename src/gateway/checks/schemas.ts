@@ -19,10 +19,10 @@ type SchemaUsers = Pick<GatewayConfig, 'routes' | 'streams' | 'federation' | 'ac
  * @throws ConfigError (CONFIG_INVALID)
  */
 export function loadSchemas(
-  config: SchemaUsers & Pick<GatewayConfig, 'schemas' | 'nats' | 'host'>,
+  config: SchemaUsers & Pick<GatewayConfig, 'schemas' | 'schemaImports' | 'nats' | 'host'>,
   hosted: Schemas['hosted'] = config.host === undefined ? [] : undefined,
 ): Schemas {
-  const schemas = readSchemas(config.schemas).withHosted(hosted);
+  const schemas = readSchemas(config).withHosted(hosted);
   // With a bucket, the routes are compared later: the bucket has not been read yet and may contain the missing types.
   const problems = config.nats?.schemaBucket === undefined ? findSchemaConflicts(config, schemas) : [];
   if (problems.length === 0) return schemas;
@@ -49,9 +49,9 @@ export function findSchemaConflicts(config: SchemaUsers, schemas: Schemas): Conf
   ];
 }
 
-function readSchemas(folders: readonly string[]): Schemas {
+function readSchemas({ schemas, schemaImports }: Pick<GatewayConfig, 'schemas' | 'schemaImports'>): Schemas {
   try {
-    return Schemas.load(folders);
+    return Schemas.load(schemas, undefined, schemaImports);
   } catch (error) {
     throw new ConfigError([{ key: 'schemas', message: toError(error).message }], { cause: error });
   }

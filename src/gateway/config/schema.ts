@@ -426,6 +426,10 @@ export const configSchema = z.strictObject({
     .array(fileOrFolder())
     .describe('.proto files, descriptor sets (.binpb), or folders of them; reloaded when they change')
     .prefault([]),
+  schemaImports: z
+    .array(fileOrFolder())
+    .describe('Folders in which the imports of the schemas are searched; only imported files are read, and their services are not kinds')
+    .exactOptional(),
   unknownFields: z
     .enum(['reject', 'ignore'])
     .describe('Unknown fields in JSON and MessagePack bodies: reject the request, or ignore them')

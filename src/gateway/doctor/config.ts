@@ -16,7 +16,7 @@ export const configChecks: readonly Check[] = [
     run: ({ config, schemas }) => [
       ...(schemas.incomplete ? [] : describeProblems(new ConfigError(findSchemaConflicts(config, schemas.current)))),
       ...(schemas.refusal ? [problemIn(prefixed('changed schemas are refused: ', schemas.refusal), 'correct the schema files')] : []),
-      ...schemas.current.ignored.map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const),
+      ...[...schemas.current.ignored, ...schemas.current.doubts].map((problem) => ({ ...problemIn(problem), status: 'warning' }) as const),
     ],
   },
   {

@@ -14,10 +14,11 @@ import type { SchemaBucket } from './schema-files.ts';
 
 export interface CompileJob {
   readonly paths: readonly string[];
+  readonly imports?: readonly string[] | undefined;
   readonly bucket: SchemaBucket;
 }
 
-export type CompileResult = { readonly set: Uint8Array; readonly linked: Definitions['linked'] } | { readonly problem: string };
+export type CompileResult = ({ readonly set: Uint8Array } & Omit<Definitions, 'files'>) | { readonly problem: string };
 
 /** A bucket of the maximum size needs about 10 s on a slow machine. */
 const TIMEOUT_MS = 30_000;
@@ -51,7 +52,7 @@ export async function compileBucket(job: CompileJob, signal: AbortSignal): Promi
     });
   });
   if ('problem' in result) throw new ProtogateError('CONFIG_INVALID', result.problem);
-  return { files: decodeMessage(FileDescriptorSetSchema, result.set).file, linked: result.linked };
+  return { files: decodeMessage(FileDescriptorSetSchema, result.set).file, linked: result.linked, doubts: result.doubts };
 }
 
 /** In a checkout, tsx loads the TypeScript file. Node.js 20 does not support `--import tsx` in workers. */

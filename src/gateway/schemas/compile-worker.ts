@@ -13,20 +13,20 @@ const MAX_BYTES = 8 * 1024 ** 2;
 /** Maximum memory for `linked` of the services in a bucket, because it is copied to the main thread. */
 const MAX_LINKED_BYTES = 64 * 1024 ** 2;
 
-function compile({ paths, bucket }: CompileJob): CompileResult {
+function compile({ paths, imports, bucket }: CompileJob): CompileResult {
   try {
-    const { files, linked } = mergeDefinitions(readSchemaFiles(paths, bucket));
+    const { files, linked, doubts } = mergeDefinitions(readSchemaFiles(paths, bucket, imports));
     const set = encode(files);
     const linkedBytes = bytesOf(linked);
-    if (set.length <= MAX_BYTES && linkedBytes <= MAX_LINKED_BYTES) return { set, linked };
+    if (set.length <= MAX_BYTES && linkedBytes <= MAX_LINKED_BYTES) return { set, linked, doubts };
     // The files in `schemas` have no limit.
-    const unlimited = mergeDefinitions(readSchemaFiles(paths));
+    const unlimited = mergeDefinitions(readSchemaFiles(paths, undefined, imports));
     const advice = 'list some of the files in schemas instead';
     if (set.length - encode(unlimited.files).length > MAX_BYTES)
       return { problem: `the definitions in bucket ${bucket.name} have more than ${MAX_BYTES} bytes; ${advice}` };
     if (linkedBytes - bytesOf(unlimited.linked) > MAX_LINKED_BYTES)
       return { problem: `the files with services in bucket ${bucket.name} import too many types; ${advice}` };
-    return { set, linked };
+    return { set, linked, doubts };
   } catch (thrown) {
     return { problem: toError(thrown).message };
   }

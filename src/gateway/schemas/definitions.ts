@@ -7,74 +7,126 @@ import {
   FileDescriptorProtoSchema,
   type ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import { ProtogateError } from '../../common/errors.ts';
-import { BUILT_IN_FILES, nameIn, oneofOf, type SchemaSource } from './schema-source.ts';
+import type { Problem } from '../../common/problem.ts';
+import { WELL_KNOWN_FILES } from './built-in-files.ts';
+import { nameIn, oneofOf, placeOf, refusal, type SchemaSource } from './schema-source.ts';
+import { referencesIn } from './type-names.ts';
 
 /** All definitions of the schemas, without duplicates. */
 export interface Definitions {
   /**
-   * One file per source, named by its `origin`, without the definitions of earlier sources. The files have no imports, because references are
-   * resolved by name.
+   * One file per source, named by its `origin`, without the definitions that another source provides. The files have no imports, because
+   * references are resolved by name. Each file comes after those whose types it uses.
    */
   readonly files: readonly FileDescriptorProto[];
   /** For each service: `SchemaSource.linked` of the file that defines the service. */
   readonly linked: ReadonlyMap<string, ReadonlySet<string>>;
+  /** See `SchemaSource.doubts`. */
+  readonly doubts: readonly Problem[];
 }
 
 export type Definition = DescService | DescMessage | DescEnum;
 
-/** All built-in messages except those of descriptor.proto. That file grows with each protobuf release, so a peer can have an older copy. */
-const STABLE_BUILT_INS: ReadonlySet<string> = new Set(
-  BUILT_IN_FILES.filter(({ name }) => !name.endsWith('/descriptor.proto')).flatMap((file) =>
-    file.messageType.map(({ name }) => nameIn(file.package, name)),
-  ),
-);
+/** The definition that is in use for a name, and the result file that has it. */
+interface Owner {
+  readonly source: SchemaSource;
+  readonly definition: object;
+  readonly signature: string;
+  readonly file: FileDescriptorProto;
+}
+
+const MAX_DOUBTS = 20;
+const SIGNATURES = { messageType: messageSignature, enumType: enumSignature, service: serviceSignature, extension: fieldSignature };
+const LISTS = Object.keys(SIGNATURES) as (keyof typeof SIGNATURES)[];
 
 /**
- * Merges the sources. Vendored copies can repeat definitions: the first one is used.
+ * Merges the sources. Copies can repeat definitions: the first one is used. The files of Proto.Actor differ between languages and versions,
+ * so they come last and can differ. Of the built-in files, only the types that other files use are added.
  *
  * @throws ProtogateError CONFIG_INVALID if two files define a name differently. The error contains both files.
  */
-export function mergeDefinitions(sources: readonly SchemaSource[]): Definitions {
-  const definedIn = new Map<string, { origin: string; signature: string }>();
+export function mergeDefinitions(all: readonly SchemaSource[]): Definitions {
+  const rankOf = ({ role, isCopy }: SchemaSource): number => (role === 'builtIn' ? 2 : isCopy ? 1 : 0);
+  const sources = all.filter(({ file }) => !WELL_KNOWN_FILES.includes(file)).sort((a, b) => rankOf(a) - rankOf(b));
+  const owners = new Map<string, Owner>();
   const linked = new Map<string, ReadonlySet<string>>();
-  const merge = ({ origin, file, linked: messages }: SchemaSource): FileDescriptorProto => {
-    const isNew =
-      <T extends { readonly name: string }>(signatureOf: (definition: T) => unknown) =>
-      (definition: T): boolean => {
-        const name = nameIn(file.package, definition.name);
-        const signature = JSON.stringify(signatureOf(definition));
-        const earlier = definedIn.get(name);
-        if (earlier && earlier.signature !== signature) {
-          throw new ProtogateError('CONFIG_INVALID', `${name} is defined differently in ${earlier.origin} and ${origin}`);
+  const wanted: FileDescriptorProto[] = [];
+  for (const source of sources) {
+    const { origin, file } = source;
+    const { package: scope, syntax, edition, options } = file;
+    const newFile = (name: string) =>
+      create(FileDescriptorProtoSchema, { name, package: scope, syntax, edition, ...(options && { options }) });
+    const merged = source.role === 'builtIn' ? undefined : newFile(origin);
+    if (merged) wanted.push(merged);
+    const hasKinds = rankOf(source) === 0 && source.role !== 'imported';
+    if (hasKinds) linkServices(source, linked);
+    for (const list of LISTS.filter((each) => each !== 'service' || hasKinds))
+      for (const definition of file[list]) {
+        const name = nameIn(scope, definition.name);
+        const signature = JSON.stringify(SIGNATURES[list](definition as never));
+        const owner = owners.get(name);
+        if (owner === undefined) {
+          const home = merged ?? newFile(`${origin} (${name})`);
+          home[list].push(definition as never);
+          owners.set(name, { source, definition, signature, file: home });
+        } else if (owner.signature !== signature) {
+          const isUsed = () => sources.some((user) => rankOf(user) === 0 && user.imports.includes(source) && uses(user.file, name));
+          if (rankOf(source) === 0 || (rankOf(owner.source) === 0 && !agree(owner.definition, definition) && isUsed()))
+            throw conflict(name, owner, { source, definition });
         }
-        if (!earlier) definedIn.set(name, { origin, signature });
-        return !earlier;
-      };
-    const isStable = (type: string): boolean => !type.startsWith('google.protobuf.') || STABLE_BUILT_INS.has(type);
-    // The services of a file share one set: a file can have very many of them.
-    const common = new Map<ReadonlySet<string>, ReadonlySet<string>>();
-    for (const service of file.service) {
-      const name = nameIn(file.package, service.name);
-      // Copies can have different imports. A peer certainly has only the imports that all copies have.
-      const earlier = linked.get(name) ?? messages;
-      const inAll = common.get(earlier) ?? new Set([...messages].filter((message) => earlier.has(message) && isStable(message)));
-      common.set(earlier, inAll);
-      linked.set(name, inAll);
+      }
+  }
+  return { files: usedFirst(wanted, owners), linked, doubts: sources.flatMap(({ doubts = [] }) => doubts).slice(0, MAX_DOUBTS) };
+}
+
+function linkServices({ file, linked: messages }: SchemaSource, linked: Map<string, ReadonlySet<string>>): void {
+  // The services of a file share one set: a file can have very many of them.
+  const common = new Map<ReadonlySet<string>, ReadonlySet<string>>();
+  for (const service of file.service) {
+    const name = nameIn(file.package, service.name);
+    // Copies can have different imports. A peer certainly has only the imports that all copies have.
+    const earlier = linked.get(name) ?? messages;
+    const inAll = common.get(earlier) ?? new Set([...messages].filter((message) => earlier.has(message)));
+    common.set(earlier, inAll);
+    linked.set(name, inAll);
+  }
+}
+
+function uses(file: FileDescriptorProto, fullName: string): boolean {
+  return referencesIn(file).some(({ name }) => `${name}.`.startsWith(`.${fullName}.`));
+}
+
+/** Whether two definitions can be versions of one: their common numbers have the same names. */
+function agree(one: object, other: object): boolean {
+  const namesOf = ({ field, value }: Partial<Pick<DescriptorProto, 'field'> & Pick<EnumDescriptorProto, 'value'>>) =>
+    new Map((field ?? value ?? []).map(({ number, name }) => [number, name.replaceAll('_', '').toLowerCase()]));
+  const names = namesOf(other);
+  return [...namesOf(one)].every(([number, name]) => (names.get(number) ?? name) === name);
+}
+
+function conflict(name: string, ...[first, second]: readonly [Owner, Pick<Owner, 'source' | 'definition'>]): Error {
+  const other = placeOf(second.source.origin, second.source.lines?.get(second.definition));
+  const remedy =
+    'list only one of the two files in schemas, or make the definitions equal. Messages carry only this name, so two applications that need both must each have a gateway';
+  return refusal(first.source.origin, first.source.lines?.get(first.definition), `${name} is defined differently in ${other}`, remedy);
+}
+
+/** Adds the files whose types these files use. Each file comes after them. */
+function usedFirst(files: readonly FileDescriptorProto[], owners: ReadonlyMap<string, Owner>): readonly FileDescriptorProto[] {
+  const seen = new Set<FileDescriptorProto>();
+  const ordered: FileDescriptorProto[] = [];
+  const visit = (file: FileDescriptorProto | undefined): void => {
+    if (file === undefined || seen.has(file)) return;
+    seen.add(file);
+    for (let { name } of referencesIn(file)) {
+      // `owners` has no nested types.
+      while (name !== '' && !owners.has(name.slice(1))) name = name.slice(0, Math.max(0, name.lastIndexOf('.')));
+      visit(owners.get(name.slice(1))?.file);
     }
-    return create(FileDescriptorProtoSchema, {
-      name: origin,
-      package: file.package,
-      syntax: file.syntax,
-      edition: file.edition,
-      ...(file.options ? { options: file.options } : {}),
-      messageType: file.messageType.filter(isNew(messageSignature)),
-      enumType: file.enumType.filter(isNew(enumSignature)),
-      service: file.service.filter(isNew(serviceSignature)),
-      extension: file.extension.filter(isNew(fieldSignature)),
-    });
+    ordered.push(file);
   };
-  return { files: sources.filter(({ file }) => file.package !== 'google.protobuf').map(merge), linked };
+  files.forEach(visit);
+  return ordered;
 }
 
 /** Whether two definitions have the same form on the wire and in JSON. */

@@ -13,7 +13,7 @@ import { lostKinds, SchemaHistory } from './schema-history.ts';
 import { Schemas } from './schemas.ts';
 
 export interface LiveSchemasOptions {
-  readonly config: Pick<GatewayConfig, 'schemas' | 'nats'>;
+  readonly config: Pick<GatewayConfig, 'schemas' | 'schemaImports' | 'nats'>;
   /** Returns the first schemas. Blocking. @throws ConfigError (CONFIG_INVALID) */
   readonly load: () => Schemas;
   /** Compares changed schemas with the configuration. A removal that causes a conflict is refused. Other conflicts are logged. */
@@ -74,9 +74,10 @@ export class LiveSchemas {
    */
   constructor(options: LiveSchemasOptions) {
     this.#options = options;
-    this.#compiled = this.#fingerprint();
-    this.#lastPolled = this.#compiled;
+    const listed = this.#listedFingerprint();
     this.#current = options.load();
+    this.#compiled = this.#fingerprint(listed);
+    this.#lastPolled = this.#compiled;
     this.#logIgnored();
     const bucket = options.config.nats?.schemaBucket;
     if (bucket === undefined) this.#markComplete();
@@ -149,7 +150,7 @@ export class LiveSchemas {
     if (!isStable || fingerprint === this.#compiled) return;
     this.#compiled = fingerprint;
     if (this.#bucket !== undefined) void this.#reloadWithBucket();
-    else this.#replace(() => Schemas.load(this.#options.config.schemas));
+    else this.#replace(() => Schemas.load(this.#options.config.schemas, undefined, this.#options.config.schemaImports));
   }
 
   /** Compiles the latest files after the current compilation. */
@@ -167,7 +168,8 @@ export class LiveSchemas {
     const { signal } = this.#stop;
     clearTimeout(this.#retry);
     try {
-      const definitions = await (this.#options.compile ?? compileBucket)({ paths: this.#options.config.schemas, bucket }, signal);
+      const { schemas: paths, schemaImports: imports } = this.#options.config;
+      const definitions = await (this.#options.compile ?? compileBucket)({ paths, imports, bucket }, signal);
       this.#replace(() => Schemas.of(definitions));
     } catch (thrown) {
       if (signal.aborted) return;
@@ -191,6 +193,7 @@ export class LiveSchemas {
     try {
       const schemas = load().withHosted(this.#current.hosted);
       this.#rejectIncompatible(schemas);
+      rejectEmptied(this.#current, schemas);
       rejectLostServices(this.#current, schemas);
       this.#current = schemas;
     } catch (thrown) {
@@ -238,7 +241,8 @@ export class LiveSchemas {
   }
 
   #logIgnored(): void {
-    for (const { message: text } of this.#current.ignored) limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.warn({}, text);
+    for (const { message: text } of [...this.#current.ignored, ...this.#current.doubts])
+      limited(this.#options.logger, 'schemas', text, LOG_LIMIT)?.warn({}, text);
   }
 
   #fail(problem: string): void {
@@ -253,8 +257,16 @@ export class LiveSchemas {
   }
 
   /** Paths, sizes and modification times of all files. Errors of unreadable files are reported when the files are compiled. */
-  #fingerprint(): string {
-    return this.#options.config.schemas.flatMap(fingerprintsOf).join('\n');
+  #fingerprint(listed = this.#listedFingerprint()): string {
+    // An import folder can be very large, so only the files in use are watched.
+    const { schemaImports = [] } = this.#options.config;
+    const imported = [...this.#current.files].filter((file) => schemaImports.some((folder) => file.startsWith(folder)));
+    return [...listed, ...imported.flatMap((file) => fingerprintsOf(file, []))].join('\n');
+  }
+
+  #listedFingerprint(): readonly string[] {
+    const { schemas, schemaImports = [] } = this.#options.config;
+    return schemas.flatMap((path) => fingerprintsOf(path, schemaImports));
   }
 }
 
@@ -272,9 +284,19 @@ function rejectLostServices(previous: Schemas, schemas: Schemas): void {
   }
 }
 
-function fingerprintsOf(path: string): readonly string[] {
+/** So is a file that has lost all its definitions. @throws ProtogateError CONFIG_INVALID */
+function rejectEmptied(previous: Schemas, schemas: Schemas): void {
+  const inUse = new Set(Array.from(schemas.written, ({ file }) => file.proto.name));
+  for (const { typeName, file } of previous.written) {
+    const { name } = file.proto;
+    if (schemas.files.has(name) && !inUse.has(name) && schemas.written.get(typeName) === undefined)
+      throw new ProtogateError('CONFIG_INVALID', `${name}: the file defines nothing`, { remedy: 'copy it again, or delete it' });
+  }
+}
+
+function fingerprintsOf(path: string, importFolders: readonly string[]): readonly string[] {
   try {
-    const files = statSync(path).isDirectory() ? listFolder(path) : [path];
+    const files = statSync(path).isDirectory() ? listFolder(path, importFolders) : [path];
     return files.map((file) => {
       const { size, mtimeMs } = statSync(file);
       return `${file} ${size} ${mtimeMs}`;

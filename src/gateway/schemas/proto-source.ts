@@ -1,147 +1,188 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { posix, relative, sep } from 'node:path';
 import { FieldDescriptorProto_Type as FieldType, type FileDescriptorProto } from '@bufbuild/protobuf/wkt';
-import { ProtogateError, toError } from '../../common/errors.ts';
-import { parseProto, splitLine } from './proto-descriptor.ts';
-import { BUILT_IN_FILES, type SchemaSource } from './schema-source.ts';
-import { resolveTypeNames, type TypeNames, typesIn } from './type-names.ts';
+import { excerpt } from '../../common/excerpt.ts';
+import { nearest } from '../../common/nearest.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
+import { isProtoActorCopy, PROTOC_FILES, protoActorFiles, protocName } from './built-in-files.ts';
+import { BUILT_IN_ROOT, type ParsedFile, type ProtoFile, ProtoFiles } from './proto-files.ts';
+import type { Import } from './proto-parser.ts';
+import { nameIn, placeOf, refusal, type SchemaSource, shortNameOf } from './schema-source.ts';
+import { type FoundType, findAsCsharp, findAsProtoc, type Reference, type TypeFile, typesIn } from './type-names.ts';
 
-/** A `.proto` file to read, by its absolute path. */
-export interface ProtoFile {
-  readonly path: string;
-  /** The configured folder that contains the file. Imports are searched there first. */
-  readonly importRoot: string;
-  /** The content of a file in a bucket. If missing, the file is read from disk. */
-  readonly content?: Uint8Array;
+interface LinkedFile extends TypeFile, SchemaSource {
+  /** The files that an importer of this file can also use. */
+  readonly publicImports: readonly LinkedFile[];
 }
 
 /**
- * Reads `.proto` files and all their imports. In the result, each file comes after its imports. Files in a bucket must be the last ones. They
- * can import other files in the bucket, and files that were read before. Otherwise a client that can write to the bucket could read the disk.
- * Other files can import `files`, and what is inside of their import roots and `includes`.
+ * Reads `.proto` files and all their imports. In the result, each file comes after its imports. Files in a bucket must be the last ones.
+ * An import can be missing if the file uses no type from it.
  *
- * @param includes more folders to search for imports, from the option `--include`; undefined without this option
- * @throws ProtogateError CONFIG_INVALID with the file, and with the line if it is known
+ * @param importFolders absolute paths of more folders to search for imports
+ * @throws ProtogateError CONFIG_INVALID with the file, the line and a remedy
  */
-export function readProtoSources(files: readonly ProtoFile[], includes?: readonly string[]): readonly SchemaSource[] {
-  const folders = new Set([...files.map(({ importRoot }) => importRoot), ...(includes ?? [])]);
-  const onDisk = files.filter(({ content }) => content === undefined);
-  const allowed = [...new Set([...onDisk.map(({ importRoot }) => importRoot), ...(includes ?? [])])].map((folder) => realpathSync(folder));
-  const inMemory = new Map(files.map(({ path, content }) => [path, content]));
-  const textOf = (path: string): string => new TextDecoder().decode(inMemory.get(path) ?? readRegularFile(path));
-  const read = new Map<string, LinkedFile>();
-  const isInBucket = (path: string): boolean => inMemory.get(path) !== undefined;
-  const canImport = (importer: string, path: string): boolean =>
-    inMemory.has(path) || (isInBucket(importer) ? read.has(path) : isInside(allowed, path));
-  /** By import name. Otherwise each import could search a thousand folders. */
-  const foundIn = new Map<string, string>();
-  const findFolder = (name: string, { path, importRoot }: ProtoFile): string | undefined => {
-    const contains = (folder: string | undefined): boolean => folder !== undefined && canImport(path, join(folder, name));
-    const known = [importRoot, foundIn.get(name)].find(contains);
-    if (known !== undefined) return known;
-    const found = [...folders].find(contains);
-    if (found !== undefined) foundIn.set(name, found);
-    return found ?? [dirname(path)].find(contains);
-  };
-  const readFile = (file: ProtoFile, importers: readonly string[]): LinkedFile => {
-    const { path, importRoot } = file;
-    const done = read.get(path);
-    if (done) return done;
-    if (importers.includes(path)) throw invalid(`${path} imports itself through ${importers.join(', ')}`);
-    const proto = withLocation(path, () => {
-      try {
-        return rejectEmpty(parseProto(textOf(path)));
-      } catch (error) {
-        // The error quotes the file. A link can lead to a file that the readers of the log may not see.
-        if (isInBucket(path) || isInside(allowed, path)) throw error;
-        throw new Error(
-          'a link leads from here out of the configured folders, to a file with an error: use the path of that file to see the error',
-        );
+export function readProtoSources(listed: readonly ProtoFile[], importFolders: readonly string[]): readonly SchemaSource[] {
+  const files = new ProtoFiles(listed, importFolders);
+  const done = new Map<ParsedFile, LinkedFile>();
+  const importers = new Set<ParsedFile>();
+
+  const link = (parsed: ParsedFile): LinkedFile => {
+    const known = done.get(parsed) ?? protocFileFor(parsed);
+    if (known) return known;
+    const { path, importRoot, file, types } = parsed;
+    const isBuiltIn = importRoot === BUILT_IN_ROOT;
+    const imports = new Set<LinkedFile>();
+    const publicImports: LinkedFile[] = [];
+    const missing: Import[] = [];
+    /** Files of Proto.Actor come last: the user's file with such a name can be a copy, or something else. */
+    const fallbacks: LinkedFile[] = [];
+    importers.add(parsed);
+    for (const written of parsed.imports) {
+      const imported = { ...written, name: posix.normalize(written.name.replaceAll('\\', '/')) };
+      const ofProtoc = PROTOC_SOURCES.get(protocName(imported.name));
+      const found = ofProtoc || isBuiltIn ? undefined : files.find(parsed, imported);
+      if (found && importers.has(found))
+        throw refusal(path, written.line, `the file imports itself through ${found.path}`, 'remove one of these imports');
+      const target = ofProtoc ?? (found && link(found));
+      const builtIn = files.builtInFor(imported.name).map(link);
+      if (target) imports.add(target);
+      else missing.push(written);
+      fallbacks.push(...builtIn);
+      if (written.isPublic) publicImports.push(...(target ? [target] : builtIn));
+    }
+    importers.delete(parsed);
+
+    const visible = new Set<LinkedFile>();
+    const show = (imported: LinkedFile): void => {
+      if (visible.size < visible.add(imported).size) imported.publicImports.forEach(show);
+    };
+    imports.forEach(show);
+    const doubts: Problem[] = [];
+    const linked = new Set(isBuiltIn ? [] : messagesOf(parsed));
+    for (const imported of imports) for (const name of imported.linked) linked.add(name);
+    const own: LinkedFile = {
+      origin: path,
+      role: isBuiltIn ? 'builtIn' : files.isListed(path) ? 'listed' : files.isForImportsOnly(path) ? 'imported' : 'beside',
+      isCopy: isProtoActorCopy(file, parsed),
+      lines: parsed.lines,
+      ...{ file, types, linked, doubts, publicImports, imports: [] },
+    };
+    const all = [own, ...visible, ...fallbacks];
+    const direct = [own, ...imports];
+    const unknown = missing.find(({ name }) => protoActorFiles(name.replaceAll('\\', '/')).length === 0);
+    for (const reference of parsed.references) {
+      if (reference.place === 'mapEntry') {
+        reference.set(nameIn(reference.scope, reference.name), FieldType.MESSAGE);
+        continue;
       }
-    });
-    const imports = proto.dependency.map((name) => {
-      const builtIn = BUILT_INS.get(name);
-      if (builtIn) return builtIn;
-      const folder = findFolder(name, file);
-      if (folder === undefined) {
-        const advice = isInBucket(path)
-          ? 'put it into the bucket, or add it to schemas'
-          : `add its folder ${includes ? 'with --include' : 'to schemas'}`;
-        throw invalid(`${path}: import "${name}" not found: ${advice}`);
-      }
-      return readFile({ path: join(folder, name), importRoot: folder }, [...importers, path]);
-    });
-    proto.name = relative(importRoot, path).split(sep).join('/');
-    proto.dependency = imports.map((imported) => imported.source.file.name);
-    const linked = link(path, proto, imports);
-    withLocation(path, () => resolveTypeNames(proto, linked.visible));
-    read.set(path, linked);
-    // Other files may import files from the same folder.
-    folders.add(dirname(path));
-    return linked;
+      const found = resolve(reference, parsed, { all, direct, unknown }, doubts);
+      if (found === undefined) throw notFound(reference, parsed, missing, all, files);
+      const type = found.home.types.get(found.fullName) as FieldType;
+      if (reference.place !== 'field' && type !== FieldType.MESSAGE)
+        throw refusal(path, parsed.lines.get(reference.user), `${found.fullName} is an enum`, 'write a message type here');
+      reference.set(found.fullName, type);
+      if (reference.place === 'rpc') linked.add(found.fullName);
+      if (found.home !== own && (!visible.has(found.home) || found.home.role === 'builtIn')) imports.add(found.home);
+    }
+    file.name = relative(importRoot, path).split(sep).join('/');
+    const ordered = [...imports];
+    file.publicDependency = ordered.flatMap((imported, i) => (publicImports.includes(imported) ? [i] : []));
+    done.set(parsed, Object.assign(own, { imports: ordered }));
+    return own;
   };
-  for (const file of files) readFile(file, []);
-  return [...read.values()].map(({ source }) => source);
-}
 
-/** Refuses named pipes: reading one blocks the process until another program writes to it. */
-export function readRegularFile(path: string): Uint8Array {
-  if (statSync(path).isFile()) return readFileSync(path);
-  throw new Error('is not a regular file');
-}
-
-/** An interrupted copy can leave a file without definitions. */
-function rejectEmpty(file: FileDescriptorProto): FileDescriptorProto {
-  const { dependency, messageType, enumType, service, extension } = file;
-  if ([dependency, messageType, enumType, service, extension].some(({ length }) => length > 0)) return file;
-  throw new Error('the file defines nothing: copy it again, or delete it');
-}
-
-/** Whether a file exists in one of the folders. A symbolic link is where it leads to. */
-function isInside(folders: readonly string[], path: string): boolean {
-  try {
-    const real = realpathSync(path);
-    return folders.some((folder) => real.startsWith(join(folder, sep)));
-  } catch {
-    return false;
-  }
-}
-
-interface LinkedFile {
-  readonly source: SchemaSource;
-  /** Types that the file can use. */
-  readonly visible: TypeNames;
-  /** Types that a file can use if it imports this file. */
-  readonly exported: TypeNames;
-}
-
-function link(origin: string, file: FileDescriptorProto, imports: readonly LinkedFile[]): LinkedFile {
-  const own = typesIn(file);
-  const publicImports = file.publicDependency.map((i) => imports[i] as LinkedFile);
-  const messages = [...own].filter(([, type]) => type === FieldType.MESSAGE).map(([name]) => name);
-  return {
-    source: { origin, file, linked: new Set([...messages, ...imports.flatMap(({ source }) => [...source.linked])]) },
-    visible: new Map([...own, ...imports.flatMap(({ exported }) => [...exported])]),
-    exported: new Map([...own, ...publicImports.flatMap(({ exported }) => [...exported])]),
+  for (const parsed of listed.map((file) => files.parse(file))) link(parsed);
+  const used = new Set<SchemaSource>();
+  const use = (source: SchemaSource): void => {
+    if (used.has(source)) return;
+    source.imports.forEach(use);
+    used.add(source);
   };
+  for (const source of done.values()) if (source.role !== 'builtIn') use(source);
+  return [...used];
 }
 
-const BUILT_INS = new Map<string, LinkedFile>();
-for (const file of BUILT_IN_FILES) {
-  const imports = file.dependency.map((name) => BUILT_INS.get(name) as LinkedFile);
-  BUILT_INS.set(file.name, link(file.name, file, imports));
+/** The files in which a file can find types. */
+interface Visible {
+  /** The file itself comes first. */
+  readonly all: readonly LinkedFile[];
+  /** Without the public imports of its imports. */
+  readonly direct: readonly LinkedFile[];
+  /** An import that is missing, and not a file of Proto.Actor. */
+  readonly unknown: Import | undefined;
 }
 
-/** Calls `read`. Adds the path of the file, and the line if it is known, to its errors. */
-function withLocation<T>(path: string, read: () => T): T {
-  try {
-    return read();
-  } catch (cause) {
-    const { text: problem, line } = splitLine(toError(cause));
-    throw new ProtogateError('CONFIG_INVALID', `${path}${line ? `:${line}` : ''}: ${problem}`, { cause });
+/**
+ * Messages are always compiled by protoc. But the grain generator of C# has its own rule for the types of methods. If the two rules find
+ * different types, the option `go_package` shows that the Go generator reads the file.
+ */
+function resolve(
+  reference: Reference,
+  parsed: ParsedFile,
+  { all, direct, unknown }: Visible,
+  doubts: Problem[],
+): FoundType<LinkedFile> | undefined {
+  const ofProtoc = findAsProtoc(reference, all);
+  if (reference.place !== 'rpc') return ofProtoc ?? (unknown ? undefined : findAsCsharp(reference, all));
+  const ofCsharp = findAsCsharp(reference, ofProtoc ? direct : all);
+  const isGo = parsed.goPackage !== undefined;
+  const found = isGo ? (ofProtoc ?? ofCsharp) : (ofCsharp ?? ofProtoc);
+  const doubt = (reason: string): void => {
+    const place = placeOf(parsed.path, parsed.lines.get(reference.user));
+    const problem = `${place}: ${reference.name} is read as ${found?.fullName}, but ${reason}`;
+    // A method can have the name twice.
+    if (doubts.at(-1)?.summary !== problem) doubts.push(withRemedy(problem, 'write the full name of the type, with a dot before it'));
+  };
+  if (found && !ofProtoc && unknown) doubt(`the missing import "${excerpt(unknown.name)}" can also define it`);
+  else if (ofProtoc && ofCsharp && ofProtoc.fullName !== ofCsharp.fullName) {
+    if (!isGo) doubt(`protoc reads it as ${ofProtoc.fullName}`);
+    else if (parsed.csharpNamespace !== undefined) doubt(`the grain generator of C# reads it as ${ofCsharp.fullName}`);
   }
+  return found;
 }
 
-function invalid(problem: string): ProtogateError {
-  return new ProtogateError('CONFIG_INVALID', problem);
+function notFound(
+  reference: Reference,
+  parsed: ParsedFile,
+  missing: readonly Import[],
+  visible: readonly LinkedFile[],
+  files: ProtoFiles,
+): Error {
+  const refuse = (problem: string, remedy: string) =>
+    refusal(parsed.path, parsed.lines.get(reference.user), `type ${excerpt(reference.name)} not found${problem}`, remedy);
+  if (missing.length > 0) {
+    const names = missing.slice(0, 10).map(({ name, line }) => `"${excerpt(name, 200)}" (line ${line})`);
+    const remedy = parsed.content ? 'put the file into the bucket, or add' : 'add';
+    return refuse(
+      `, and import ${names.join(', ')} not found`,
+      `${remedy} the folder where the import begins to schemaImports (gen: --include)`,
+    );
+  }
+  const home = files.findHomeOf(reference);
+  if (home) return refuse(' in this file or its imports', `add import "${home.name}"; and write ${home.fullName}`);
+  const names = new Map(visible.flatMap(({ types }) => Array.from(types.keys(), (name) => [shortNameOf(name), name] as const)));
+  const similar = names.get(nearest(shortNameOf(reference.name), [...names.keys()]) ?? '');
+  return refuse(' in this file or its imports', `${similar ? `write ${similar}` : 'correct the name'}, or import the file that defines it`);
+}
+
+function messagesOf({ types }: TypeFile): readonly string[] {
+  return [...types].filter(([, type]) => type === FieldType.MESSAGE).map(([name]) => name);
+}
+
+/** The files that come with protoc, by import name. */
+export const PROTOC_SOURCES = new Map<string, LinkedFile>();
+for (const [origin, file] of PROTOC_FILES) PROTOC_SOURCES.set(origin, protocSource(origin, file));
+
+function protocSource(origin: string, file: FileDescriptorProto): LinkedFile {
+  const imports = file.dependency.map((name) => PROTOC_SOURCES.get(name) as LinkedFile);
+  const types = typesIn(file);
+  // The other files grow with each protobuf release, so a peer can have an older copy.
+  const isStable = file.syntax === 'proto3';
+  const linked = new Set([...(isStable ? messagesOf({ file, types }) : []), ...imports.flatMap((imported) => [...imported.linked])]);
+  return { origin, file, types, imports, linked, role: 'builtIn', publicImports: [] };
+}
+
+/** The built-in file that replaces a copy in another folder, such as `third_party/empty.proto`. */
+function protocFileFor({ path, file }: ParsedFile): LinkedFile | undefined {
+  return file.package === 'google.protobuf' ? PROTOC_SOURCES.get(`google/protobuf/${path.split(sep).at(-1)}`) : undefined;
 }

@@ -1,12 +1,14 @@
-import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { create, createFileRegistry, type DescFile } from '@bufbuild/protobuf';
+import { create, createFileRegistry } from '@bufbuild/protobuf';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { decodeDescriptorSet } from '../../member/wire/index.ts';
-import { type ProtoFile, readProtoSources, readRegularFile } from './proto-source.ts';
-import { addJsonNames, BUILT_IN_FILES, checkLength, nameIn, PROTOTYPE, prototypeProblem, type SchemaSource } from './schema-source.ts';
+import { isProtoActorCopy, PROTOC_FILES, protocName } from './built-in-files.ts';
+import { type ProtoFile, readRegularFile } from './proto-files.ts';
+import { PROTOC_SOURCES, readProtoSources } from './proto-source.ts';
+import { addJsonNames, lengthProblem, nameIn, refusal, type SchemaSource } from './schema-source.ts';
 
 /** Schema files in a bucket instead of on disk. */
 export interface SchemaBucket {
@@ -18,30 +20,39 @@ export interface SchemaBucket {
 /**
  * Reads `.proto` files, descriptor sets (`.binpb`) and folders of both. In the result, each file comes after its imports.
  *
+ * @param imports folders for imports only. Their files are read only if another file imports them, and their services are not kinds
  * @throws ProtogateError CONFIG_INVALID with the file, and with the line if it is known; or with the folder or bucket that has no schema files
  */
-export function readSchemaFiles(paths: readonly string[], bucket?: SchemaBucket): readonly SchemaSource[] {
-  const files = [...paths.flatMap(listPath), ...(bucket ? listBucket(bucket) : [])];
+export function readSchemaFiles(paths: readonly string[], bucket?: SchemaBucket, imports: readonly string[] = []): readonly SchemaSource[] {
+  const folders = imports.map(importFolder);
+  const files = [...paths.flatMap((path) => listPath(path, folders)), ...(bucket ? listBucket(bucket) : [])];
   const isSet = ({ path }: ProtoFile): boolean => path.endsWith('.binpb');
-  const sources = [...readProtoSources(files.filter((file) => !isSet(file))), ...files.filter(isSet).flatMap(readDescriptorSet)];
-  for (const { origin, file } of sources) for (const type of file.messageType) rejectPrototypeFields(type, file.package, origin);
+  const protos = files.filter((file) => !isSet(file));
+  const sources = [...new Set([...readProtoSources(protos, folders), ...files.filter(isSet).flatMap(readDescriptorSet)])];
+  for (const source of sources) for (const type of source.file.messageType) rejectPrototypeKeys(type, source);
   return sources;
 }
 
-function rejectPrototypeFields(type: DescriptorProto, scope: string, origin: string): void {
-  const fullName = nameIn(scope, type.name);
-  const field = type.field.find(({ name, jsonName }) => name === PROTOTYPE || jsonName === PROTOTYPE);
-  if (field) throw new ProtogateError('CONFIG_INVALID', `${origin}: ${prototypeProblem(nameIn(fullName, field.name))}`);
-  for (const inner of type.nestedType) rejectPrototypeFields(inner, fullName, origin);
+/** In JavaScript, `__proto__` is the prototype of an object. A field can have this name, because its key in JSON is `Proto`. */
+function rejectPrototypeKeys(type: DescriptorProto, source: SchemaSource): void {
+  const field = type.field.find(({ jsonName }) => jsonName === '__proto__');
+  const problem = `the JSON name of ${type.name}.${field?.name} is __proto__`;
+  if (field) throw refusal(source.origin, source.lines?.get(field), problem, 'choose another json_name');
+  for (const inner of type.nestedType) rejectPrototypeKeys(inner, source);
 }
 
-function listPath(path: string): readonly ProtoFile[] {
+function importFolder(path: string): string {
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) return resolve(path);
+  throw new ProtogateError('CONFIG_INVALID', `${path} is not a folder`, { remedy: 'name the folder where the paths of imports begin' });
+}
+
+function listPath(path: string, importFolders: readonly string[]): readonly ProtoFile[] {
   const absolute = resolve(path);
   let isFolder: boolean;
   let files: readonly string[] = [];
   try {
     isFolder = statSync(path).isDirectory();
-    if (isFolder) files = listFolder(absolute);
+    if (isFolder) files = listFolder(absolute, importFolders);
   } catch (cause) {
     throw new ProtogateError('CONFIG_INVALID', `cannot read ${path}: ${toError(cause).message}`, { cause });
   }
@@ -69,42 +80,56 @@ function requireFiles<T>(location: string, files: readonly T[]): readonly T[] {
 /**
  * Lists all `.proto` and `.binpb` files of a folder recursively. Symbolic links are followed, and each folder is read once.
  *
- * `node_modules` and names with a leading dot are skipped. Kubernetes mounts files into a folder with a leading dot and creates links to them.
+ * Names with a leading dot are skipped: Kubernetes mounts files into such a folder and creates links to them. Folders with copies of files
+ * or with the files of others are skipped too.
+ *
+ * @param importFolders absolute paths of more subfolders to skip
  */
-export function listFolder(folder: string, seen = new Set<string>()): string[] {
+export function listFolder(folder: string, importFolders: readonly string[] = [], seen = new Set<string>()): string[] {
   const real = realpathSync(folder);
   if (seen.has(real)) return [];
   seen.add(real);
-  const names = readdirSync(folder).filter((name) => name !== 'node_modules' && !name.startsWith('.'));
+  const names = readdirSync(folder).filter((name) => !/^(?:\.|(?:node_modules|bin|obj)$)/.test(name));
   return names.sort().flatMap((name) => {
     const path = join(folder, name);
-    if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) return listFolder(path, seen);
-    return isSchema(path) && !BUILT_IN_FILES.some((file) => path.endsWith(`/${file.name}`)) ? [path] : [];
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory())
+      return importFolders.includes(path) || (name === 'vendor' && hasModules(path)) ? [] : listFolder(path, importFolders, seen);
+    return isSchema(path) && !isBuiltIn(path) ? [path] : [];
   });
 }
 
+/** A package of the user can also be called `vendor`. The folder of Go is beside go.mod, and has entries such as `github.com`. */
+function hasModules(vendor: string): boolean {
+  return existsSync(join(vendor, '../go.mod')) || readdirSync(vendor).some((name) => /\.(?:com|org|io|in|txt)$/.test(name));
+}
+
 const isSchema = (path: string): boolean => /\.(proto|binpb)$/.test(path);
-const isBuiltIn = (name: string): boolean => BUILT_IN_FILES.some((file) => file.name === name);
+const isBuiltIn = (path: string): boolean => PROTOC_FILES.has(protocName(path));
 
 function readDescriptorSet({ path, content }: ProtoFile): readonly SchemaSource[] {
   try {
     const set = decodeDescriptorSet(content ?? readRegularFile(path));
     if (set.file.length === 0 || set.$unknown) throw new Error('it contains no files');
     for (const file of set.file) {
-      checkLength(file.package);
-      for (const type of file.messageType) checkLengths(type, file.package);
+      checkLengths(file.package, file.messageType);
       for (const type of file.messageType) addJsonNames(type);
     }
-    const file = [...BUILT_IN_FILES, ...importsFirst(set.file.filter(({ name }) => !isBuiltIn(name)))];
-    const { files } = createFileRegistry(create(FileDescriptorSetSchema, { file }));
-    const linked = new Map<DescFile, ReadonlySet<string>>();
-    return [...files].map((desc) => {
-      const imported = desc.dependencies.map((dependency) => linked.get(dependency) as ReadonlySet<string>);
-      const messages = [...nestedTypes(desc)].filter(({ kind }) => kind === 'message').map(({ typeName }) => typeName);
-      const names = new Set([...messages, ...imported.flatMap((importedNames) => [...importedNames])]);
-      linked.set(desc, names);
-      return { origin: `${path} (${desc.proto.name})`, file: desc.proto, linked: names };
-    });
+    const own = importsFirst(set.file.filter(({ name }) => !PROTOC_FILES.has(name)));
+    const { files } = createFileRegistry(create(FileDescriptorSetSchema, { file: [...PROTOC_FILES.values(), ...own] }));
+    const sources = new Map<string, SchemaSource>(PROTOC_SOURCES);
+    for (const desc of files) {
+      const { proto: file } = desc;
+      if (sources.has(file.name)) continue;
+      const imports = file.dependency.map((name) => sources.get(name) as SchemaSource);
+      const methods = desc.services.flatMap((service) => service.methods);
+      const messages = [...nestedTypes(desc), ...methods.flatMap(({ input, output }) => [input, output])].filter(
+        ({ kind }) => kind === 'message',
+      );
+      const linked = new Set([...messages.map(({ typeName }) => typeName), ...imports.flatMap((imported) => [...imported.linked])]);
+      const isCopy = isProtoActorCopy(file, file.options ?? {});
+      sources.set(file.name, { origin: `${path} (${file.name})`, role: 'listed', file, imports, linked, isCopy });
+    }
+    return [...sources.values()];
   } catch (thrown) {
     throw new ProtogateError(
       'CONFIG_INVALID',
@@ -114,10 +139,10 @@ function readDescriptorSet({ path, content }: ProtoFile): readonly SchemaSource[
   }
 }
 
-function checkLengths(type: DescriptorProto, scope: string): void {
-  const fullName = nameIn(scope, type.name);
-  checkLength(fullName);
-  for (const inner of type.nestedType) checkLengths(inner, fullName);
+function checkLengths(scope: string, types: readonly DescriptorProto[]): void {
+  const problem = lengthProblem(scope);
+  if (problem) throw new Error(problem);
+  for (const type of types) checkLengths(nameIn(scope, type.name), type.nestedType);
 }
 
 /** Sorts files so that each file comes after its imports. protoc and buf write this order, but other tools may not. */

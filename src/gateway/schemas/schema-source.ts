@@ -5,60 +5,48 @@ import {
   type FieldDescriptorProto,
   FieldDescriptorProtoSchema,
   type FileDescriptorProto,
-  file_google_protobuf_any,
-  file_google_protobuf_api,
-  file_google_protobuf_descriptor,
-  file_google_protobuf_duration,
-  file_google_protobuf_empty,
-  file_google_protobuf_field_mask,
-  file_google_protobuf_source_context,
-  file_google_protobuf_struct,
-  file_google_protobuf_timestamp,
-  file_google_protobuf_type,
-  file_google_protobuf_wrappers,
 } from '@bufbuild/protobuf/wkt';
+import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
-
-/** The files google/protobuf/*.proto. They are always available. Copies in the user's folders are ignored. */
-export const BUILT_IN_FILES: readonly FileDescriptorProto[] = [
-  // Each file must come after its imports.
-  file_google_protobuf_any,
-  file_google_protobuf_source_context,
-  file_google_protobuf_type,
-  file_google_protobuf_api,
-  file_google_protobuf_descriptor,
-  file_google_protobuf_duration,
-  file_google_protobuf_empty,
-  file_google_protobuf_field_mask,
-  file_google_protobuf_struct,
-  file_google_protobuf_timestamp,
-  file_google_protobuf_wrappers,
-].map(({ proto }) => proto);
-
-/**
- * Fields must not have this name or JSON name. protobufjs drops such fields, and in JavaScript this name refers to the prototype of an
- * object.
- */
-export const PROTOTYPE = '__proto__';
-export const prototypeProblem = (fullName: string): string =>
-  `${fullName}: in JavaScript, ${PROTOTYPE} is the prototype of an object; choose another name`;
+import type { Problem } from '../../common/problem.ts';
 
 /** Maximum length of a full name, in characters. */
 const MAX_NAME = 1024;
 
 /** Limits the full names of packages and messages, because each definition inside gets a copy. */
-export function checkLength(fullName: string): void {
-  if (fullName.length > MAX_NAME) throw new Error(`the name ${excerpt(fullName)} has more than ${MAX_NAME} characters`);
+export function lengthProblem(fullName: string): string | undefined {
+  return fullName.length > MAX_NAME ? `the name ${excerpt(fullName)} has more than ${MAX_NAME} characters` : undefined;
+}
+
+/** `shop.proto:12`. Descriptor sets have no lines. */
+export function placeOf(origin: string, line: number | undefined): string {
+  return line === undefined ? origin : `${origin}:${line}`;
+}
+
+export function refusal(origin: string, line: number | undefined, problem: string, remedy: string): ProtogateError {
+  return new ProtogateError('CONFIG_INVALID', `${placeOf(origin, line)}: ${problem}`, { remedy });
 }
 
 /** The content of a schema file. */
 export interface SchemaSource {
   /** Shown in errors: a path, or `set.binpb (shop/order.proto)`. */
   readonly origin: string;
-  /** All type names are full names. */
+  /** All type names are full names. Two sources can have files with the same name, so only `imports` tells which ones it imports. */
   readonly file: FileDescriptorProto;
-  /** Full names of the messages in the file and in its direct and indirect imports. */
+  readonly imports: readonly SchemaSource[];
+  /**
+   * `listed`: the user named the file or its folder. `imported`: it is in a folder for imports only. `beside`: it is imported, and in the
+   * folder of a listed file. `builtIn`: it is a part of protogate.
+   */
+  readonly role: 'listed' | 'beside' | 'imported' | 'builtIn';
+  /** Full names of the messages that a program with the generated code of the file certainly contains. */
   readonly linked: ReadonlySet<string>;
+  /** Whether it is the user's copy of a file of Proto.Actor. */
+  readonly isCopy?: boolean;
+  /** The lines of the definitions in `file`. */
+  readonly lines?: ReadonlyMap<object, number>;
+  /** Names that the generators of C# and Go read differently. */
+  readonly doubts?: readonly Problem[];
 }
 
 /** Adds missing JSON names. protoc and buf write them, but descriptors from generated C# code do not contain them. */

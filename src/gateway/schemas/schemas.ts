@@ -11,10 +11,11 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ProtogateError, toError } from '../../common/errors.ts';
 import { type Problem, withRemedy } from '../../common/problem.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
+import { WELL_KNOWN_FILES } from './built-in-files.ts';
 import { type Definitions, mergeDefinitions } from './definitions.ts';
 import { definitionsOf, findDifferences } from './hosted-definitions.ts';
 import { readSchemaFiles, type SchemaBucket } from './schema-files.ts';
-import { BUILT_IN_FILES, shortNameOf } from './schema-source.ts';
+import { shortNameOf } from './schema-source.ts';
 
 /** A service in the schemas. It defines the methods of the kind with the same name. */
 export interface SchemaService {
@@ -44,11 +45,18 @@ export class Schemas {
   readonly hosted: readonly DescService[] | undefined;
   /** Describes the definitions in the files of the users that are ignored, because `hosted` defines the same names differently. */
   readonly ignored: readonly Problem[];
+  /** Describes the type names in the files of the users that can have two meanings. */
+  readonly doubts: readonly Problem[];
   /** Full or short name of a kind → the services that can define it. */
   readonly #servicesByKind = new Map<string, readonly SchemaService[]>();
   readonly #linked: Definitions['linked'];
 
-  private constructor(written: Registry, files: ReadonlySet<string>, linked: Definitions['linked'], hosted: Schemas['hosted']) {
+  private constructor(
+    written: Registry,
+    files: ReadonlySet<string>,
+    { linked, doubts }: Omit<Definitions, 'files'>,
+    hosted: Schemas['hosted'],
+  ) {
     const services = hosted ?? [];
     const definitions = definitionsOf(services);
     const differences = findDifferences(definitions, written);
@@ -56,6 +64,7 @@ export class Schemas {
     this.registry = createRegistry(...filesOf(services.map(({ file }) => file)), written, ...definitions);
     this.written = written;
     this.files = files;
+    this.doubts = doubts;
     this.hosted = hosted;
     this.ignored = [...differences].map(([file, names]) =>
       withRemedy(
@@ -86,16 +95,16 @@ export class Schemas {
    * @throws ProtogateError CONFIG_INVALID with the file and line that cannot be read, with the folder or bucket that has no schema files,
    *   or with two files that define a name differently
    */
-  static load(paths: readonly string[], bucket?: SchemaBucket): Schemas {
-    return Schemas.of(mergeDefinitions(readSchemaFiles(paths, bucket)));
+  static load(paths: readonly string[], bucket?: SchemaBucket, imports?: readonly string[]): Schemas {
+    return Schemas.of(mergeDefinitions(readSchemaFiles(paths, bucket, imports)));
   }
 
   /** @throws ProtogateError CONFIG_INVALID if the definitions do not fit together */
-  static of({ files, linked }: Definitions): Schemas {
+  static of({ files, ...rest }: Definitions): Schemas {
     try {
-      const set = create(FileDescriptorSetSchema, { file: [...BUILT_IN_FILES, ...files] });
+      const set = create(FileDescriptorSetSchema, { file: [...WELL_KNOWN_FILES, ...files] });
       const registry = createFileRegistry(set);
-      return new Schemas(registry, new Set(Array.from(registry.files, ({ proto }) => proto.name)), linked, []);
+      return new Schemas(registry, new Set(Array.from(registry.files, ({ proto }) => proto.name)), rest, []);
     } catch (thrown) {
       throw new ProtogateError('CONFIG_INVALID', toError(thrown).message, { cause: thrown });
     }
@@ -106,7 +115,7 @@ export class Schemas {
    * the methods, a call would reach the wrong method.
    */
   withHosted(hosted: Schemas['hosted']): Schemas {
-    return new Schemas(this.written, this.files, this.#linked, hosted);
+    return new Schemas(this.written, this.files, { linked: this.#linked, doubts: this.doubts }, hosted);
   }
 
   /** Returns the message type with this full name. */

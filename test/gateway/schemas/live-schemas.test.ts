@@ -235,11 +235,12 @@ describe('changed schemas', () => {
     });
 
     it('do not block calls, however long they take to compile', async () => {
-      // protobufjs needs about 30 s for a message with so many fields.
-      const fields = Array.from({ length: 20_000 }, (_, i) => `int32 f${i} = ${i + 1};`).join('\n');
+      // Each field is searched in 500 scopes, which needs many seconds.
+      const fields = Array.from({ length: 100_000 }, (_, i) => `Far f${i} = ${i + 1};`).join('\n');
+      const text = `syntax = "proto3"; package ${'a.'.repeat(500)}a; import "far.proto"; message Slow { ${fields} }`;
       const delay = monitorEventLoopDelay({ resolution: 10 });
       delay.enable();
-      const done = live.setBucket(bucket({ 'slow.proto': Buffer.from(`syntax = "proto3"; message Slow { ${fields} }`) }));
+      const done = live.setBucket(bucket({ 'slow.proto': Buffer.from(text), 'far.proto': message('Far') }));
       await elapse(2000, 'the compiler works');
       live.close();
       await done;

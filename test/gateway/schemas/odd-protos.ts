@@ -36,6 +36,12 @@ const texts: Readonly<Record<string, string>> = {
       rpc A (M) returns (M) { option (rule) = { get: "/x" "y"; more: [ { n: 0x5 }, { get: "<" } ], more < notes: [ "a", "b" ] > }; }
       rpc B (M) returns (M) { option (rule).get = "/x"; option (options.rule).n = 3; option deprecated = true; }
     }`,
+  tokens: `
+    message /* a */ M /* b */ { map /* c */ < string , /* d */ int32 > a = 010; tokens
+      . M b = 0x20; optional string c = 1; string X_c = 2; oneof _c { string __proto__ = 3; } string group = 4; string export = 5; }
+    enum E { Z = 0; B = - 1; reserved -4 to -2, 9 to max; } message N { enum F { __proto__ = 0; } }
+    message __proto__ {}
+    service S { rpc __proto__ (M) returns (.tokens.__proto__); rpc B (stream .tokens.M) returns (M) { ; } } // no line end`,
   proto2: `
     message M {
       required int32 a = 1;
@@ -44,6 +50,11 @@ const texts: Readonly<Record<string, string>> = {
       repeated int32 loose = 4;
       repeated group MyCell = 5 { optional string text = 1; }
       optional bytes blob = 6 [default = "a\\\\b"];
+      optional int64 most = 7 [default = 9223372036854775807];
+      optional sint32 least = 8 [default = -0x10];
+      optional bytes odd = 9 [default = "\\377\\x00\\"ä" '\\u00e4'];
+      optional string text = 10 [default = "\\303\\244\\n"];
+      optional double low = 11 [default = -inf];
       extensions 100 to 199, 500 to max;
       extend M { optional M inner = 101; }
     }
@@ -53,7 +64,7 @@ const texts: Readonly<Record<string, string>> = {
     option features.field_presence = IMPLICIT;
     message M {
       string a = 1;
-      string b = 2 [features.field_presence = EXPLICIT];
+      string b = 2 [features = { field_presence: EXPLICIT }];
       repeated int32 c = 3 [features.repeated_field_encoding = EXPANDED];
       M d = 4 [features.message_encoding = DELIMITED];
       enum E { option features.enum_type = CLOSED; A = 1; reserved gone; }
@@ -65,6 +76,9 @@ const syntaxOf = (name: string): string => (name === 'edition' ? 'edition = "202
 
 export const ODD_PROTOS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(Object.entries(texts).map(([name, text]) => [`${name}.proto`, `${syntaxOf(name)}; package ${name};${text}`])),
+  'late_package.proto': 'syntax = "proto3"; message M { map<string, N> n = 1; } package late; message N {}',
+  'opaque.proto': `edition = "2023"; package opaque; import "google/protobuf/go_features.proto"; import "google/protobuf/compiler/plugin.proto";
+    option features.(pb.go).api_level = API_OPAQUE; message M { google.protobuf.compiler.Version version = 1; }`,
   'no_syntax.proto': '\uFEFFmessage NoSyntax { optional int32 a = 1; }',
   // scope.a.b also has a type X, but only an indirect import defines it, so it is not visible.
   'scope/user.proto': 'syntax = "proto3"; package scope.a.b; import "scope/direct.proto"; message User { X x = 1; Y y = 2; }',

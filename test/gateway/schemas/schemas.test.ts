@@ -42,6 +42,7 @@ function shapeOf(schemas: Schemas): unknown {
           f.enum?.typeName,
           f.oneof?.name,
           f.presence,
+          'getDefaultValue' in f && f.getDefaultValue?.(),
           f.fieldKind === 'list' && f.packed,
           f.fieldKind === 'map' && f.mapKey,
           'delimitedEncoding' in f && f.delimitedEncoding,
@@ -185,89 +186,58 @@ describe('schemas', () => {
     assert.ok(schemas.message('user.U'));
   });
 
-  it('reports the file and line of an error', () => {
+  it('reports the file, the line and a remedy for each error', () => {
+    const errors: [text: string, error: RegExp, others?: Record<string, string>][] = [
+      ['message M {\n  int32 a 1;\n}', /:3: unexpected '1': write '=' here/],
+      [
+        'import "x/bad.proto";',
+        /x\/bad\.proto:2: unexpected 'x': write a number/,
+        { 'x/bad.proto': '\nmessage M { optional int32 a = x; }' },
+      ],
+      ['message M {', /:2: the file ends in the middle/],
+      ['/* open', /:2: the comment has no end/],
+      ['message M { int32 a = 1;\n int32 b = 1; }', /:3: line 2 also uses the number 1/],
+      ['message M {}\nenum M { A = 0; }', /:3: line 2 also uses the name M/],
+      ['message M { int32 a = 0; }', /:2: unexpected '0': write a number from 1 to/],
+      ['message M { map<float, M> a = 1; }', /:2: unexpected 'float'/],
+      ['message M { repeated int32 a = 1 [packed = 3]; }', /:2: .*correct the option packed/],
+      ['enum E {}', /:2: the enum E has no values/],
+      ['message M { string a = 1 [json_name = "__proto__"]; }', /:2: the JSON name of M\.a is __proto__/],
+      // The generator of C# drops both methods without an error.
+      ['message M {} service S {\nrpc A(M) returns (M)\nrpc B(M) returns (M); }', /:3: the statement has no end: add ;/],
+      ['message M {} service S { rpc A() returns (M); }', /:2: unexpected '\)': write a message type/],
+      ['enum E { A = 0; } service S {\nrpc A(E) returns (E); }', /:3: E is an enum/],
+      [
+        'import "gone.proto";\nmessage M { Gone g = 1; }',
+        /:3: type Gone not found, and import "gone\.proto" \(line 2\) not found: .*schemaImports/,
+      ],
+      ['message Order {}\nservice S { rpc Do(Order) returns (Ordr); }', /:3: type Ordr not found .*: write Order, or import/],
+      [
+        'service S { rpc Do(Empty) returns (Empty); }',
+        /:2: .*add import "google\/protobuf\/empty\.proto"; and write google\.protobuf\.Empty/,
+      ],
+      ['message M { b.B b = 1; }', /:2: type b\.B not found .*add import "b\.proto"/, { 'b.proto': 'package b; message B {}' }],
+      ['import "b.proto";', /b\.proto:1: the file imports itself through .*a\.proto/, { 'b.proto': 'import "a.proto";' }],
+      [
+        'message M {}',
+        /a\.proto:2: M is defined differently in .*b\.proto:1: list only one/,
+        { 'b.proto': 'message M { optional M m = 1; }' },
+      ],
+      ['', /old\.proto:2: .*add `syntax = "proto3";`/, { 'old.proto': 'message M {\n  string a = 1;\n}' }],
+    ];
+    for (const [text, error, others] of errors) {
+      const message = loadError({ 'a.proto': `syntax = "proto3";\n${text}`, ...others });
+      assert.match(message, error);
+      assert.match(message, /^\S+\.proto:\d+: .+: ./);
+    }
     const proto3 = 'syntax="proto3";';
-    assert.match(loadError({ 'x/bad.proto': `${proto3}\nmessage M {\n  int32 a 1;\n}` }), /bad\.proto:3: illegal token/);
-    assert.match(
-      loadError({ 'old.proto': 'message M {\n  string a = 1;\n}' }),
-      /old\.proto:2: illegal token 'string'.*Without `syntax = "proto3";`/,
-    );
-    assert.match(
-      loadError({ 'a.proto': `${proto3} import "x/bad.proto";`, 'x/bad.proto': `${proto3}\nmessage M {\n  int32 a = x;\n}` }),
-      /x\/bad\.proto:3: illegal id 'x'/,
-    );
-    assert.match(loadError({ 'end.proto': `${proto3} message M {` }), /end\.proto:1: the file ends in the middle/);
-    assert.match(loadError({ 'dup.proto': `${proto3} message M { int32 a = 1; int32 b = 1; }` }), /dup\.proto: duplicate id 1/);
-    assert.match(
-      loadError({ 'imp.proto': `${proto3} import "gone.proto";` }),
-      /imp\.proto: import "gone\.proto" not found: add its folder to schemas$/,
-    );
-    assert.match(
-      loadError({ 'type.proto': `${proto3} package p; message M { Gone g = 1; }` }),
-      /type\.proto: p\.M\.g: type Gone not found in this file or its imports/,
-    );
-    assert.match(
-      loadError({ 'rpc.proto': `${proto3} message M {} service S { rpc Do(M) returns (Gone); }` }),
-      /rpc\.proto: S\.Do: type Gone not found/,
-    );
-    assert.match(
-      loadError({ 'a.proto': `${proto3} import "b.proto";`, 'b.proto': `${proto3} import "a.proto";` }),
-      /a\.proto imports itself through/,
-    );
     assert.match(loadError({ 'set.binpb': 'no set' }), /set\.binpb is not a descriptor set/);
     assert.match(loadError({ 'set.binpb': '' }), /set\.binpb is not a descriptor set/);
-    const conflict = loadError({
-      'one.proto': `${proto3} package p; message M { string a = 1; }`,
-      'two.proto': `${proto3} package p; message M { int32 a = 1; }`,
-    });
-    assert.match(conflict, /p\.M is defined differently in .*one\.proto and .*two\.proto/);
     assert.match(
       loadError({ 'one.proto': `${proto3} message M { bool a = 1; }`, 'two.binpb': builtByBuf({ 't.proto': `${proto3} message M {}` }) }),
-      /M is defined differently in .*one\.proto and .*two\.binpb \(t\.proto\)/,
+      /one\.proto:1: M is defined differently in .*two\.binpb \(t\.proto\)/,
     );
     assert.throws(() => Schemas.load(['/no/such/folder']), { code: 'CONFIG_INVALID', message: /no\/such\/folder/ });
-  });
-
-  it('suggests a descriptor set for files that protoc can read but protobufjs cannot', () => {
-    const unread: [text: string, where: string][] = [
-      ['syntax="proto3";\nmessage M { optional string a = 1; string _a = 2; }', ": duplicate name '_a' in Type M. "],
-      ['syntax="proto3";\nenum E { A = 0; B = - 1; }', ":2: illegal id '-'. "],
-      ['message M { optional int64 a = 1 [default = 9223372036854775807]; }', ': M.a: protobufjs cannot read this default. '],
-    ];
-    for (const [text, where] of unread) {
-      const message = loadError({ 'x.proto': text });
-      assert.ok(message.includes(`x.proto${where}If \`buf build\` accepts the file, use a descriptor set instead`), message);
-      load({ 'x.binpb': builtByBuf({ 'x.proto': text }) });
-    }
-  });
-
-  it('rejects the name __proto__, which protobufjs drops', () => {
-    const proto3 = 'syntax="proto3"; package p;\n';
-    const field = `${proto3}message M { message Inner { oneof o { string a = 1; } }\n string __proto__ = 2; }`;
-    const texts: [text: string, where: string][] = [
-      [field, 'x.proto:3: __proto__'],
-      [`${proto3}message M { message Inner { oneof o { string __proto__ = 1; } } }`, 'x.proto:2: __proto__'],
-      [`${proto3}message M { map<string, M> __proto__ = 1; }`, 'x.proto:2: __proto__'],
-      [`${proto3}message M { message __proto__ {} }`, 'x.proto:2: __proto__'],
-      // If the rpc were dropped, the index of B would be 0.
-      [`${proto3}message M {} service S { rpc __proto__ (M) returns (M); rpc B (M) returns (M); }`, 'x.proto:2: __proto__'],
-      [`syntax="proto3"; enum E { A = 0; __proto__ = 1; }`, 'x.proto:1: __proto__'],
-    ];
-    const problem = ': in JavaScript, __proto__ is the prototype of an object; choose another name';
-    for (const [text, where] of texts) {
-      const message = loadError({ 'x.proto': text });
-      assert.ok(message.endsWith(`${where}${problem}`), message);
-    }
-    const renamed = `${proto3}message M { message Inner { string a = 1 [json_name = "__proto__"]; } }`;
-    assert.ok(loadError({ 'x.binpb': builtByBuf({ 'x.proto': field }) }).endsWith(`/x.binpb (x.proto): p.M.__proto__${problem}`));
-    assert.ok(loadError({ 'x.binpb': builtByBuf({ 'x.proto': renamed }) }).endsWith(`/x.binpb (x.proto): p.M.Inner.a${problem}`));
-    const fine = `${proto3}option java_package = "__proto__"; // __proto__
-      message M { string my__proto__ = 1; string constructor = 2; string prototype = 3; }`;
-    const ours = load({ 'x.proto': fine });
-    assert.deepEqual(
-      ours.message('p.M')?.fields.map(({ name }) => name),
-      ['my__proto__', 'constructor', 'prototype'],
-    );
   });
 
   it('adds the services of hosted kinds and their message types', () => {
@@ -306,10 +276,8 @@ describe('schemas', () => {
     assert.deepEqual(load({ 'hello.binpb': builtByBuf({ 'hello.proto': demo }) }).withHosted([Counter]).ignored, []);
   });
 
-  it('rejects files that define nothing, because they are probably cut off', () => {
-    for (const text of ['', '// Copyright', 'syntax = "proto3";\npackage shop;\n'])
-      assert.match(loadError({ 'x.proto': text }), /x\.proto: the file defines nothing: copy it again, or delete it$/);
-    load({ 'x.proto': 'import "y.proto";', 'y.proto': TINY });
+  it('accepts files that define nothing', () => {
+    for (const text of ['', '// Copyright', 'syntax = "proto3";\npackage shop;\n']) load({ 'x.proto': text });
   });
 
   it('rejects named pipes, which would block the process', () => {
@@ -326,14 +294,6 @@ describe('schemas', () => {
         }
       });
     }
-  });
-
-  it('rejects types that are not imported', () => {
-    const files = {
-      'a.proto': 'syntax="proto3"; package a; message M {}',
-      'b.proto': 'syntax="proto3"; package b; message N { a.M m = 1; }',
-    };
-    assert.match(loadError(files), /b\.proto: b\.N\.m: type a\.M not found in this file or its imports/);
   });
 
   it('does not list types of files that the file of the service does not import', () => {
@@ -390,9 +350,9 @@ describe('schemas', () => {
       const names = ['../secret.txt', 'sub/../../secret.txt', `${'../'.repeat(20)}${folder}/secret.txt`, join(folder, 'secret.txt')];
       const encoded = [`file://${folder}/secret.txt`, '%2e%2e/secret.txt', '..\\\\secret.txt', '/dev/zero'];
       for (const name of [...names, ...encoded, 'link.txt', '.hidden/b.proto', '.hidden/c.txt']) {
-        writeFileSync(own, `import "${name}";`);
+        writeFileSync(own, `import "${name}"; message Own { optional Secret secret = 1; }`);
         for (const path of [schemas, own])
-          assert.throws(() => Schemas.load([path]), { message: /own\.proto: import ".*" not found/ }, name);
+          assert.throws(() => Schemas.load([path]), { message: /own\.proto:1: .* import ".*" \(line 1\) not found/ }, name);
       }
       writeFileSync(own, 'import "sub/a.proto";');
       // A linked file can be a schema, but the log must not contain its text if it is not one.
@@ -427,8 +387,8 @@ describe('schemas', () => {
   });
 
   it('lets files of a bucket import only the bucket, built-in files and the files in schemas', () => {
-    const inBucket = (name: string) => {
-      const text = `syntax = "proto3"; import "${name}"; message Own {}`;
+    const inBucket = (name: string, type = 'Secret') => {
+      const text = `syntax = "proto3"; import "${name}"; message Own { ${type} field = 1; }`;
       return {
         name: 'b',
         files: new Map(Object.entries({ 'own.proto': text, 'x/other.proto': TINY }).map(([key, value]) => [key, Buffer.from(value)])),
@@ -436,12 +396,14 @@ describe('schemas', () => {
     };
     withFolder({ 'listed/a.proto': 'import "b.proto";', 'listed/b.proto': TINY, 'secret.proto': 'message Secret {}' }, (folder) => {
       const listed = join(folder, 'listed');
-      for (const name of ['a.proto', 'x/other.proto', 'google/protobuf/any.proto']) Schemas.load([listed], inBucket(name));
+      for (const name of ['b.proto', 'x/other.proto']) Schemas.load([listed], inBucket(name, 'Tiny'));
+      Schemas.load([listed], inBucket('google/protobuf/any.proto', 'google.protobuf.Any'));
+      Schemas.load([listed], inBucket('secret.proto'), [folder]);
       for (const path of ['/../secret.proto', '../secret.proto', `${'../'.repeat(20)}${folder}/secret.proto`, '/dev/zero']) {
         assert.throws(() => Schemas.load([listed], inBucket(path)), { code: 'CONFIG_INVALID', message: /not found/ }, path);
       }
       assert.throws(() => Schemas.load([listed], inBucket('x.proto')), {
-        message: /"x\.proto" not found: put it into the bucket, or add it to schemas$/,
+        message: /"x\.proto" \(line 1\) not found: put the file into the bucket, or add .* to schemaImports/,
       });
     });
   });
@@ -459,14 +421,10 @@ describe('schemas', () => {
     assert.ok(tookMs < 5000, `${tookMs}`);
   });
 
-  it('refuses a file that imports another one twice, and names that are too long', () => {
-    assert.match(
-      loadError({ 'a.proto': TINY, 'b.proto': 'import "a.proto";\nimport public "a.proto";' }),
-      /b\.proto: import "a\.proto" is repeated/,
-    );
+  it('refuses names that are too long', () => {
     const long = 'x'.repeat(1000);
     for (const text of [`package ${long}.${long};`, `message ${long} { message ${long} {} }`]) {
-      assert.match(loadError({ 'a.proto': `syntax = "proto3"; ${text}` }), /a\.proto: the name x+… has more than 1024 characters/);
+      assert.match(loadError({ 'a.proto': `syntax = "proto3"; ${text}` }), /a\.proto:1: the name x+… has more than 1024 characters/);
     }
     // Tools refuse to create these descriptor sets.
     const inner = { name: 'M', nestedType: [{ name: long, nestedType: [{ name: long }] }] };

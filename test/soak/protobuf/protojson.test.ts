@@ -8,7 +8,7 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { readSources } from '../../../src/codegen/sources.ts';
 import { ProtogateError } from '../../../src/common/errors.ts';
-import { BUILT_IN_FILES } from '../../../src/gateway/schemas/schema-source.ts';
+import { WELL_KNOWN_FILES } from '../../../src/gateway/schemas/built-in-files.ts';
 import { inCheckout } from '../../../src/kit/testkit/programs.ts';
 import { EVERYTHING, PROTO, transcoder, VECTORS } from '../../gateway/transcode/values.ts';
 
@@ -25,7 +25,7 @@ const base64 = (bytes: Uint8Array | string) => Buffer.from(bytes as string).toSt
 
 /** Returns each message as JSON, or `!` and the error. */
 function askGo(form: 'json' | 'protobuf', inputs: readonly (Uint8Array | string)[]): string[] {
-  const set = create(FileDescriptorSetSchema, { file: [...BUILT_IN_FILES, ...readSources([PROTO], []).files] });
+  const set = create(FileDescriptorSetSchema, { file: [...WELL_KNOWN_FILES, ...readSources([PROTO], []).files] });
   // Go refuses our comments, because they have no positions.
   for (const file of set.file) delete file.sourceCodeInfo;
   const input = [base64(toBinary(FileDescriptorSetSchema, set)), ...inputs.map((each) => `${EVERYTHING} ${form} ${base64(each)}`)];
