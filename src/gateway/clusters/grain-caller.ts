@@ -29,6 +29,7 @@ import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 import type { LimitsConfig } from '../config/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
+import { NULL_BODIES } from '../transcode/null-body.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
@@ -267,16 +268,16 @@ export class GrainCaller implements Clusters {
       }
       if (!(received instanceof EncodedMessage))
         throw new ProtogateError('GRAIN_FAILED', `${kind}/${call.identity} replied with a system message`);
-      const reply = grain.readReply(received.typeName, received.data);
+      const reply = grain.readReply(received.typeName, received.data, method?.output);
       // If a program does not reply, its actor replies with an error code such as TIMEOUT.
       if ('error' in reply)
         throw withOutcomeOf(received, (isProgram && errorForApis(reply.error)) || grainFailure(reply.error, `${kind}/${call.identity}`));
-      const messageType = 'empty' in reply ? (method?.output ?? EMPTY_TYPE) : reply.typeName;
-      this.#checkReplyType(method, messageType, call);
+      if (!('empty' in reply)) this.#checkReplyType(method, reply.typeName, call);
       makeRoom(this.#confirmedMs, MAX_KINDS);
       this.#confirmedMs.set(kind, performance.now());
       if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
-      const data = 'empty' in reply ? NO_BYTES : reply.data;
+      if ('empty' in reply) return method === undefined ? this.#emptyReply(call) : nullReply(call);
+      const { typeName: messageType, data } = reply;
       if (isSlowToConvert(data, call.accept)) return await this.#convertInTurn(kind, messageType, data, received.serializerId, call.accept);
       return this.#convert(messageType, data, received.serializerId, call.accept);
     } catch (error) {
@@ -380,6 +381,11 @@ export class GrainCaller implements Clusters {
       throw notApplied(new ProtogateError('TOO_LARGE', `the body has ${body.length} bytes, limits.maxPayload is ${maxPayload}`));
     this.#inFlight.begin();
   }
+}
+
+/** For a C# method that has returned null. Protobuf has no null, so the type tells it from an output with default values. */
+function nullReply({ accept }: CallBase): GrainReply {
+  return { contentType: accept, messageType: EMPTY_TYPE, body: NULL_BODIES[accept] };
 }
 
 /** Whether converting a reply could block the event loop. */

@@ -20,6 +20,7 @@ export function clusterOptions(
     ...(lookup === undefined ? {} : { lookup }),
     ...(memberStrategy === undefined ? {} : { memberStrategy }),
     types: wire.types,
+    replies: wire.replies,
     idleTimeoutMs: limits.idleTimeout,
     maxActivations: limits.activations,
     remote: {

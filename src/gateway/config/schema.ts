@@ -128,6 +128,11 @@ const membership = z
           .array(text())
           .describe('Additional Protobuf types that the programs of all Go members or Kotlin nodes contain')
           .prefault([]),
+        replies: replyForm()
+          .describe(
+            'Replies to Go callers: envelope (clients generated before 2023-12-20), plain (later ones) or auto (detected per caller)',
+          )
+          .prefault('auto'),
       })
       .describe('Messages to other members')
       .prefault({}),
@@ -173,10 +178,15 @@ const membership = z
       report(['tls'], 'is not supported with dialect classic: Kotlin nodes have no TLS');
     }
     if (value.wire.form !== 'auto' && !dialect.hasSeveralWireForms) report(['wire', 'form'], 'requires dialect go');
+    if (value.wire.replies !== 'auto' && !dialect.grain.adaptReplies) report(['wire', 'replies'], 'requires dialect go');
     if (value.advertise === undefined && ['0.0.0.0', '::'].includes(value.listen.host)) {
       report(['advertise'], `is required: other members cannot connect to ${value.listen.host}`);
     }
   });
+
+function replyForm() {
+  return z.enum(['auto', 'envelope', 'plain']);
+}
 
 function bucketName() {
   return text().regex(/^[\w-]+$/, { error: 'must contain only letters, digits, - and _' });

@@ -2,7 +2,7 @@ import { entriesOf } from '../../common/entries-of.ts';
 import { isRetryable, ProtogateError, toError } from '../../common/errors.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
 import { argumentProblem } from '../../member/cluster/index.ts';
-import type { Dialect, GrainErrorInfo } from '../../member/dialects/index.ts';
+import { type Dialect, GRAIN_RESPONSE, type GrainErrorInfo } from '../../member/dialects/index.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
 import { whyNotProtobuf } from '../transcode/foreign-message.ts';
 
@@ -91,13 +91,19 @@ export class Translation {
         `${kind} sent a reply that callers in other clusters cannot read, because ${problem}: define the type in a .proto file`,
       );
     if (!GRAIN_TYPE.test(reply.typeName)) return this.#readable(reply);
-    const read = home.grain.readReply(reply.typeName, reply.data);
-    if (callers === home) return copyOf(reply);
+    const read = home.grain.readReply(reply.typeName, reply.data, method?.output);
+    // Callers in the same language get errors and null unchanged. They also know the output type, if no schema does.
+    if (callers === home && !('typeName' in read && method !== undefined)) return copyOf(reply);
     if ('error' in read) {
       if (canReadErrors()) return callers.grain.errorReply(withRetryable(read.error));
       throw new ProtogateError('GRAIN_FAILED', read.error.message || read.error.reason);
     }
     if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)));
+    if (read.typeName === GRAIN_RESPONSE)
+      throw new ProtogateError(
+        'GRAIN_FAILED',
+        `${kind} has replied without the type of its output, and no schema describes the method: add the .proto file to \`schemas\` of the gateway`,
+      );
     return this.#readable(new EncodedMessage(read.typeName, read.data));
   }
 

@@ -17,6 +17,7 @@ import { withPassedEntry } from '../federation/passed-entries.ts';
 import { headerProblem, type Message, NoSubscriber, noReply, type Requester } from '../nats/index.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
+import { isNullBody } from '../transcode/null-body.ts';
 import type { Transcoder } from '../transcode/transcode.ts';
 import { Conversions } from './conversions.ts';
 import { readEnvelope, writeEnvelope } from './envelope.ts';
@@ -242,7 +243,9 @@ export class Program {
   }
 
   #outputOf({ method: { output }, subject }: ProgramCall, body: Uint8Array): EncodedMessage {
-    const { config, transcoder } = this.#options;
+    const { config, dialect, transcoder } = this.#options;
+    // The program can be another gateway, which has called a C# method.
+    if (isNullBody(output, config.contentType, body)) return dialect.grain.nullReply(output);
     const data = transcoder.toProtobuf(output, config.contentType, body);
     this.#checkSize(`as protobuf, the reply from ${subject}`, data.length);
     return new EncodedMessage(output, data);

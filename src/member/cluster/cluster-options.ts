@@ -5,7 +5,7 @@ import { didYouMean, nearest } from '../../common/nearest.ts';
 import type { Clock } from '../actor/clock.ts';
 import type { ActorMetrics } from '../actor/metrics.ts';
 import type { Telemetry } from '../actor/telemetry.ts';
-import type { ClusterDialect, Dialect, DialectName, LookupName, MemberStrategy } from '../dialects/index.ts';
+import type { ClusterDialect, Dialect, DialectName, LookupName, MemberStrategy, ReplyForm } from '../dialects/index.ts';
 import type { RemoteOptions } from '../remote/remote.ts';
 import type { ClusterKind } from './activations/kind.ts';
 import type { Persistence } from './activations/persistence.ts';
@@ -79,13 +79,19 @@ export interface ClusterOptions {
    */
   readonly subscriberStore?: SubscriberStore;
   /** The address to bind and to advertise, the wire format, TLS and limits. */
-  readonly remote?: Omit<RemoteOptions, 'peers' | 'delayFrames'>;
+  readonly remote?: Omit<RemoteOptions, 'peers' | 'delayFrames' | 'replyAdapter'>;
   /**
    * Full protobuf names of message types that the other members have, in addition to those of Proto.Actor itself. Go members crash on
    * unknown types, so they are sent only types that they are known to have.
    * @default none
    */
   readonly types?: readonly string[];
+  /**
+   * How the hosted kinds reply to Go callers. Clients that were generated before 2023-12-20 accept only `envelope`, later ones only `plain`.
+   * A function selects the form for each kind. Other dialects ignore this option.
+   * @default 'auto': `envelope` if the process of the caller proves the old generator, otherwise `plain`
+   */
+  readonly replies?: ReplyForm | ((kind: string) => ReplyForm);
   /**
    * Maximum number of activations whose location is cached.
    * @default 100000
@@ -152,6 +158,7 @@ const KNOWN: Readonly<Record<keyof ClusterOptions, true>> = {
   subscriberStore: true,
   remote: true,
   types: true,
+  replies: true,
   pidCacheSize: true,
   gossipIntervalMs: true,
   logger: true,

@@ -88,10 +88,16 @@ export class Cluster {
     });
     this.root = options.telemetry?.root(this.system.root) ?? this.system.root;
     this.#suspension = new Suspension(this.system, () => this.#registration.check());
+    const { replies = 'auto' } = options;
     this.remote = new Remote(this.system, {
       ...options.remote,
       peers: dialect.envelope,
       delayFrames: this.#suspension.over,
+      replyAdapter: dialect.grain.adaptReplies?.({
+        logger: this.#logger,
+        formOf: typeof replies === 'string' ? () => replies : replies,
+        hasGossiped: (memberId, key) => this.#role.coordination?.gossip.read(memberId, key) !== undefined,
+      }),
     });
     // The parts report events to methods of this class. The first event comes after `listen`, when all parts exist.
     this.#members = new MemberList({

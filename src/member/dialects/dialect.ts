@@ -1,9 +1,11 @@
 import type { DescMessage, Message } from '@bufbuild/protobuf';
 import type { ProtogateError } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
 import type { EncodedMessage } from '../actor/envelope.ts';
 import type { PID } from '../actor/pid.ts';
 import type { ActivatorId } from '../remote/activators.ts';
 import type { PeerTraits } from '../remote/guard.ts';
+import type { ReplyAdapter } from '../remote/reply-adapter.ts';
 import type { MessageClass, MessageCodec } from '../remote/serialization.ts';
 import type { IdentityLookupFactory, LookupName } from './identity-lookup.ts';
 
@@ -121,7 +123,7 @@ export interface GrainRequestInfo {
 
 export type GrainReplyInfo =
   | { readonly typeName: string; readonly data: Uint8Array }
-  /** The call succeeded without a result (`Empty` in C#). */
+  /** The call succeeded without a result: a C# method has returned null, or the envelope is empty and the method is unknown. */
   | { readonly empty: true }
   | { readonly error: GrainErrorInfo };
 
@@ -146,8 +148,28 @@ export interface GrainDialect {
    * for which this dialect has no field.
    */
   errorReply(error: GrainErrorInfo | ProtogateError): EncodedMessage;
-  /** @param typeName type of the reply message */
-  readReply(typeName: string, data: Uint8Array): GrainReplyInfo;
+  /**
+   * @param typeName type of the reply message
+   * @param output type of the output of the called method, if it is known. Some replies do not name their type
+   */
+  readReply(typeName: string, data: Uint8Array, output?: string): GrainReplyInfo;
+  /** The reply for a method that has no output of this type. Only C# has null. The others get an output with default values. */
+  nullReply(output: string): EncodedMessage;
+  /** Only if some callers need another form of replies. */
+  adaptReplies?(deps: ReplyAdapterDeps): ReplyAdapter;
+}
+
+/**
+ * How hosted kinds reply to Go callers. `envelope`: for clients that were generated before 2023-12-20. `plain`: for later clients. `auto`: an
+ * envelope only if the process of the caller proves the old generator (docs/COMPATIBILITY.md).
+ */
+export type ReplyForm = 'auto' | 'envelope' | 'plain';
+
+export interface ReplyAdapterDeps {
+  readonly logger: Logger;
+  formOf(kind: string): ReplyForm;
+  /** Whether the gossip of a member has this key. */
+  hasGossiped(memberId: string, key: string): boolean;
 }
 
 /** Cluster pub-sub. Its messages are in `pubsub-messages.ts`. */

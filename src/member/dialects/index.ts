@@ -13,8 +13,10 @@ export {
   lookupsOf,
   type OwnerSelector,
   type PlacementReply,
+  type ReplyForm,
 } from './dialect.ts';
 export { codedErrorInfo, withoutReason } from './error-reply.ts';
+export { GRAIN_RESPONSE } from './grain-response.ts';
 export type {
   Activation,
   ActivationFinder,

@@ -18,6 +18,7 @@ import { isActorProtocol } from './framework-types.ts';
 import type { IncomingWatches } from './incoming-watches.ts';
 import { AnonymousCaller, type Caller, type KnownPeers } from './known-peers.ts';
 import { isReplyId } from './replies.ts';
+import type { ReplyAdapter } from './reply-adapter.ts';
 import type { Serialization } from './serialization.ts';
 import type { RemoteStats } from './stats.ts';
 import { UnprovenSender } from './unproven-sender.ts';
@@ -49,6 +50,7 @@ export interface DeliveryDeps {
   readonly reportsMissing: boolean;
   /** See `RemoteOptions`. */
   readonly delayFrames?: (() => Promise<void> | undefined) | undefined;
+  readonly replyAdapter?: ReplyAdapter | undefined;
   /** Called when a peer reports that one of its actors has ended. */
   onTerminated(watcher: PID, terminated: Terminated, caller: Caller): void;
   /** Called instead of `onTerminated` if the stream does not show which peer has opened it. */
@@ -276,6 +278,7 @@ export class Delivery {
     } else if (message instanceof Stop) {
       if (this.#mayStop(to, caller)) process.sendSystemMessage(to, message);
     } else if (!(message instanceof PoisonPill) || this.#mayStop(to, caller)) {
+      this.#deps.replyAdapter?.onReceived(envelope, sender, caller);
       process.sendUserMessage(to, this.#wrap(envelope, message, sender, process));
     }
   }

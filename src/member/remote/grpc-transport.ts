@@ -313,6 +313,7 @@ function serveStream(
   let isRetained = false;
   const stream: IncomingStream = {
     from,
+    userAgent: String(call.metadata.get('user-agent')[0] ?? ''),
     write: (frame, done = () => {}) => {
       if (over) {
         done();

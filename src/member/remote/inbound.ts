@@ -105,6 +105,7 @@ export class Inbound implements InboundStreams {
           clearTimeout(handshakeTimer);
           if (address === undefined) client = this.#acceptClient(stream, memberId);
           caller = peers.createCaller(memberId, address ?? client?.address ?? '');
+          caller.userAgent = stream.userAgent ?? '';
           if (this.#streams.has(stream)) this.#streams.set(stream, caller);
           else peers.disconnected(caller);
           if (address !== undefined) this.#acceptNode(stream, caller, blockList);

@@ -29,6 +29,8 @@ export class Caller {
   isMember = false;
   /** False after the stream has closed. The rest of a long frame may still be delivered then. */
   isConnected = true;
+  /** See `IncomingStream`. Empty if it is unknown. */
+  userAgent = '';
 
   /** For logs. */
   readonly name: string;

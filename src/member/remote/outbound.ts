@@ -18,6 +18,7 @@ import type { IncomingWatches } from './incoming-watches.ts';
 import type { Caller, KnownPeers } from './known-peers.ts';
 import type { NonMembers } from './non-members.ts';
 import { isReplyId, type Replies } from './replies.ts';
+import type { ReplyAdapter } from './reply-adapter.ts';
 import type { Serialization } from './serialization.ts';
 import type { RemoteStats } from './stats.ts';
 import { UnprovenSender } from './unproven-sender.ts';
@@ -45,6 +46,7 @@ export interface OutboundDeps {
   readonly peers: KnownPeers;
   readonly incomingWatches: IncomingWatches;
   readonly replies: Replies;
+  readonly replyAdapter: ReplyAdapter | undefined;
   readonly stats: RemoteStats;
 }
 
@@ -139,9 +141,10 @@ export class Outbound implements Process {
         this.#deps.stats.undeliverable++;
       return;
     }
-    const { serialization, guard, endpoints } = this.#deps;
+    const { serialization, guard, endpoints, replyAdapter } = this.#deps;
     try {
-      const { typeName, data, serializerId, trusted, contents } = serialization.serialize(message);
+      const serialized = serialization.serialize(message);
+      const { typeName, data, serializerId, trusted, contents } = replyAdapter?.adapt(target, serialized) ?? serialized;
       const from = this.#senderFor(target.address, typeName, sender);
       const envelope = new OutgoingEnvelope(typeName, data, serializerId, target, from, headers);
       const refusal = guard.refusal(envelope, trusted, contents);

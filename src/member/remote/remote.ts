@@ -26,6 +26,7 @@ import { isProofId, KnownPeers } from './known-peers.ts';
 import { NonMembers } from './non-members.ts';
 import { NO_SENDER, Outbound } from './outbound.ts';
 import { isReplyId, Replies } from './replies.ts';
+import type { ReplyAdapter } from './reply-adapter.ts';
 import { Serialization } from './serialization.ts';
 import { type Spawned, type SpawnOptions, spawnAt } from './spawn.ts';
 import { registerSpawnMessages } from './spawn-messages.ts';
@@ -84,6 +85,8 @@ export interface RemoteOptions extends GrpcTransportOptions {
    * @default no delay
    */
   readonly delayFrames?: () => Promise<void> | undefined;
+  /** Changes the replies to some callers. @default none */
+  readonly replyAdapter?: ReplyAdapter | undefined;
   /** Transports the frames between nodes. @default gRPC */
   readonly transport?: Transport;
   /** Random numbers for the backoff, 0 ≤ x < 1. @default Math.random */
@@ -176,7 +179,20 @@ export class Remote {
     const replies = new Replies(registry);
     const incomingWatches = new IncomingWatches({ clock, registry, peers });
     this.#incomingWatches = incomingWatches;
-    this.#outbound = new Outbound({ system, serialization, guard, traits, endpoints, nonMembers, peers, incomingWatches, replies, stats });
+    const { replyAdapter } = options;
+    this.#outbound = new Outbound({
+      system,
+      serialization,
+      guard,
+      traits,
+      endpoints,
+      nonMembers,
+      peers,
+      incomingWatches,
+      replies,
+      replyAdapter,
+      stats,
+    });
     const onBlocked = (memberId: string, address: string) => eventStream.publish(new BlockedByPeer(memberId, address));
     this.#blockChecks = new BlockChecks({ clock, identify: (address, signal) => this.identify(address, signal), onBlocked });
     const delivery = new Delivery({
@@ -196,6 +212,7 @@ export class Remote {
       hostedKinds,
       reportsMissing: guard.canRead('actor.DeadLetterResponse'),
       delayFrames: options.delayFrames,
+      replyAdapter,
       onTerminated: (watcher, terminated, caller) => this.#outbound.onTerminated(watcher, terminated, caller),
       onAnonymousTerminated: (watcher, terminated) => this.#outbound.onAnonymousTerminated(watcher, terminated),
     });

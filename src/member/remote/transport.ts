@@ -54,6 +54,8 @@ export type UnaryMethod = 'Connect';
 export interface IncomingStream {
   /** `host:port` that the peer has connected from, for logs. */
   readonly from: string;
+  /** The header `user-agent` of the peer. @default unknown */
+  readonly userAgent?: string;
   /**
    * `done`: see OutgoingStream. The first frame is the reply to the handshake of the peer. After that, the connection stays open even if it is
    * idle.

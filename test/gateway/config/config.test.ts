@@ -90,7 +90,7 @@ describe('a configuration', () => {
           cluster: 'orders',
           listen: { host: '127.0.0.1', port: 8090 },
           provider: { consul: { url: 'http://127.0.0.1:8500' } },
-          wire: { form: 'auto', types: [] },
+          wire: { form: 'auto', types: [], replies: 'auto' },
         },
       ],
       nats: { url: 'nats://127.0.0.1:4222', prefix: 'grain', queue: 'protogate' },
@@ -394,6 +394,7 @@ describe('every error has its key and line', () => {
       8,
       /requires lookup partition-identity/,
     ],
+    ['form of replies', membership('wire: { replies: envelope }'), 'memberships[0].wire.replies', 7, /requires dialect go/],
     ['wire form', membership('wire: { form: P }'), 'memberships[0].wire.form', 7, /requires dialect go/],
     ['duplicate name', `${base}${base.split('\n').slice(1).join('\n').replace('8090', '0')}`, 'memberships[1].name', 7, /name of another/],
     [

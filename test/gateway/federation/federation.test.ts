@@ -22,7 +22,8 @@ import { MessageEnvelope } from '../../../src/member/actor/index.ts';
 import { callIdOf } from '../../../src/member/cluster/index.ts';
 import { ConsulProxy } from '../../member/providers/consul-proxy.ts';
 import { counter, failing, hello, slow } from '../demo-kinds.ts';
-import { Rig } from '../rig.ts';
+import { TestProgram } from '../programs/test-program.ts';
+import { natsHeaders, Rig } from '../rig.ts';
 
 const DIALECTS = ['csharp', 'go'] as const;
 
@@ -39,6 +40,42 @@ async function startGateway(rig: Rig, federation: readonly object[], more: objec
     await eventually(() => rig.members.every(({ name, members }) => name !== membership || members.some((member) => member.id === id)));
   return gateway;
 }
+
+it('null of a C# method differs from default values, for all callers that have null', async (t) => {
+  const rig = await Rig.forTest(t);
+  // Generated C# code sends these two replies.
+  const create = ({ identity }: { identity: string }) => ({
+    receive: (ctx: Context) => {
+      const typeName = identity === 'null' ? 'cluster.GrainResponse' : 'hello.HelloResponse';
+      if (ctx.message instanceof EncodedMessage) ctx.respond(new EncodedMessage(typeName, new Uint8Array()));
+    },
+  });
+  const [caller, go] = await Promise.all([
+    rig.join('other', { dialect: 'csharp' }),
+    join(rig, 'go', []),
+    join(rig, 'csharp', [{ names: 'hello.Hello', create }]),
+  ]);
+  const memberships = [...DIALECTS.map((dialect) => rig.membership(dialect, { dialect })), rig.membership('other', { dialect: 'csharp' })];
+  await startGateway(rig, [{ kind: 'Hello', from: 'csharp', to: ['other', 'go'] }], {
+    memberships,
+    nats: {},
+    programs: [{ kind: 'Counter', in: 'other' }],
+  });
+  const overNats = async (identity: string, accept: string) => {
+    const options = { timeout: 30_000, headers: natsHeaders({ Accept: accept }) };
+    const { data, headers } = await rig.nats.request(`grain.Hello.${identity}.SayHello`, '{}', options);
+    return [Buffer.from(data).toString('latin1'), headers?.get('Grain-Type')];
+  };
+  assert.deepEqual(await overNats('default', 'application/protobuf'), ['', 'hello.HelloResponse']);
+  assert.deepEqual(await overNats('null', 'application/protobuf'), ['', 'google.protobuf.Empty']);
+  assert.deepEqual(await overNats('null', 'application/json'), ['null', 'google.protobuf.Empty']);
+  assert.deepEqual(await overNats('null', 'application/msgpack'), ['\xc0', 'google.protobuf.Empty']);
+  assert.equal(await HelloClient.of(caller, 'null').sayHello({}), null);
+  assert.equal((await HelloClient.of(caller, 'default').sayHello({})).message, '');
+  assert.equal((await HelloClient.of(go, 'null').sayHello({})).message, '');
+  const program = await TestProgram.start(rig, 'actor.Counter.>');
+  assert.equal((await Promise.all([CounterClient.of(caller, 'a').current({}), program.reply('null')]))[0], null);
+});
 
 describe('federation', () => {
   let rig: Rig;

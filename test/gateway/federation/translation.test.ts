@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { Translation } from '../../../src/gateway/federation/translation.ts';
 import { EncodedMessage } from '../../../src/member/actor/index.ts';
-import { csharp, type Dialect, go } from '../../../src/member/dialects/index.ts';
+import { classic, csharp, type Dialect, go } from '../../../src/member/dialects/index.ts';
 
 const methods = [
   { name: 'Place', index: 0, input: 'shop.Order', output: 'shop.Receipt' },
@@ -149,6 +149,24 @@ describe('a reply', () => {
   it('without a result becomes the empty output for Go', () => {
     const reply = translation(go, csharp).reply(new EncodedMessage('cluster.GrainResponse', none), methods[1]);
     assert.deepEqual([reply.typeName, reply.data.length], ['google.protobuf.Empty', 0]);
+  });
+
+  it('of an old Go grain gets the output type for all callers, also if it is empty', () => {
+    for (const callers of [csharp, go, classic]) {
+      for (const [envelope, output] of [
+        [Buffer.from([0x0a, data.length, ...data]), data],
+        [none, none],
+      ] as const) {
+        const reply = translation(callers, go).reply(new EncodedMessage('cluster.GrainResponse', envelope), methods[0]);
+        assert.deepEqual([reply.typeName, [...reply.data]], ['shop.Receipt', [...output]]);
+      }
+    }
+  });
+
+  it('of an old Go grain needs a schema, except for Go callers', () => {
+    const reply = new EncodedMessage('cluster.GrainResponse', Buffer.from([0x0a, data.length, ...data]));
+    assert.throws(() => translation(csharp, go, false).reply(reply, undefined), { code: 'GRAIN_FAILED', message: /add the \.proto file/ });
+    assert.deepEqual(translation(go, go, false).reply(reply, undefined), reply);
   });
 
   it('stays as it is between clusters of the same language', () => {

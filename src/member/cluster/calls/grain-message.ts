@@ -1,4 +1,4 @@
-import { create, type DescMessage, isMessage, type Message, type MessageInitShape } from '@bufbuild/protobuf';
+import { type DescMessage, isMessage, type Message, type MessageInitShape } from '@bufbuild/protobuf';
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import { EncodedMessage } from '../../actor/envelope.ts';
 import type { Dialect } from '../../dialects/index.ts';
@@ -66,7 +66,7 @@ export class GrainCall extends EncodedMessage {
   }
 
   /**
-   * Returns the output of the method.
+   * Returns the output of the method, or null if a C# method has returned null.
    * @throws GrainError (the grain replied with an error); WIRE_MALFORMED (the reply has the wrong type)
    */
   readReply(reply: unknown, actor: ActorName): Message {
@@ -83,13 +83,14 @@ export class GrainCall extends EncodedMessage {
     // If the application registered a codec for this type, the reply is already decoded.
     if (isMessage(reply, output.desc)) return reply;
     if (!(reply instanceof EncodedMessage)) throw unreadable('a system message');
-    const read = this.#dialect.readReply(reply.typeName, reply.data);
+    const read = this.#dialect.readReply(reply.typeName, reply.data, output.desc.typeName);
     if ('error' in read) {
       const { reason, message, metadata } = read.error;
       const error = new GrainError(reason, message || reason || `${actor.kind}/${actor.identity} failed without a message`, { metadata });
       throw withOutcomeOf(reply, error);
     }
-    if ('empty' in read) return create(output.desc);
+    // Not in the type: only C# methods can return null, and the callers of all others would have to check for it.
+    if ('empty' in read) return null as unknown as Message;
     if (read.typeName !== output.desc.typeName) throw unreadable(read.typeName);
     try {
       return output.decode(read.data);

@@ -35,7 +35,7 @@ export abstract class GrainClient {
   }
 
   /**
-   * Calls one method.
+   * Calls one method. Resolves with null if a C# method has returned null, although the type does not say so.
    * @param method generated code passes a GrainMethod, which is faster
    * @throws GrainError (the grain replied with an error); BAD_REQUEST (the request cannot be encoded); WIRE_MALFORMED (the reply has the
    * wrong type); the signal's reason; the errors of `Cluster.request`

@@ -21,6 +21,8 @@ export const grain: GrainDialect = {
   // Sent only to programs that have this type (`memberships[].wire.types`). Other programs get no reply.
   ...errorReplies(GrainErrorResponseSchema, ({ message, reason }) => ({ err: message || reason })),
 
+  nullReply: (output) => new EncodedMessage(output, new Uint8Array(0)),
+
   readReply(typeName, data) {
     if (typeName !== GrainErrorResponseSchema.typeName) return { typeName, data };
     return { error: { message: decode(GrainErrorResponseSchema, data).err, reason: '', metadata: {} } };

@@ -1,10 +1,12 @@
+import { EncodedMessage } from '../../actor/envelope.ts';
 import { camelCaseName } from '../camel-case-name.ts';
 import { decode } from '../decode.ts';
 import type { GrainDialect, GrainErrorInfo, GrainReplyInfo } from '../dialect.ts';
 import { errorReplies } from '../error-reply.ts';
-import { GrainResponseSchema } from '../gen/grain_pb.ts';
 import { grainCalls } from '../grain-request.ts';
+import { GRAIN_RESPONSE, readGrainResponse } from '../grain-response.ts';
 import { GrainErrorResponseSchema } from './gen/grain_error_pb.ts';
+import { OldClients } from './old-clients.ts';
 
 export const grain: GrainDialect = {
   kindNameOf: camelCaseName,
@@ -18,15 +20,16 @@ export const grain: GrainDialect = {
     metadata,
   })),
 
-  readReply(typeName, data): GrainReplyInfo {
+  // Go sends its own nil in the same way (cluster.md §10.6).
+  nullReply: (output) => new EncodedMessage(output, new Uint8Array(0)),
+
+  readReply(typeName, data, output): GrainReplyInfo {
     if (typeName === GrainErrorResponseSchema.typeName) return { error: readError(data) };
-    // Go grains do not send this type, but a node that makes C# kinds available in a Go cluster may forward it.
-    if (typeName === GrainResponseSchema.typeName) {
-      const { messageTypeName, messageData } = decode(GrainResponseSchema, data);
-      return messageTypeName === '' && messageData.length === 0 ? { empty: true } : { typeName: messageTypeName, data: messageData };
-    }
-    return { typeName, data };
+    // Grains that were generated before 2023-12-20 reply in an envelope. If it is empty, all fields of the output have their defaults.
+    return typeName === GRAIN_RESPONSE ? readGrainResponse(data, output) : { typeName, data };
   },
+
+  adaptReplies: (deps) => new OldClients(deps),
 };
 
 /** If only field 1 is set, it is the message, not the reason: Go before 2024-01 and other implementations send this (cluster.md §10.3 rule 2). */

@@ -570,10 +570,10 @@ for (const name of ['csharp', 'go'] as const satisfies readonly DialectName[]) {
     };
     const hex = (text: string) => new Uint8Array(Buffer.from(text, 'hex'));
 
-    it('accepts an empty GrainResponse as an empty reply', async () => {
+    it('reads an empty GrainResponse as null in C#, and as default values in Go', async () => {
       const client = answered(new EncodedMessage('cluster.GrainResponse', hex('')));
       assert.equal((await client.cancel()).$typeName, 'google.protobuf.Empty');
-      assert.equal((await client.clear()).$typeName, GetRequestSchema.typeName);
+      assert.deepEqual(await client.clear(), name === 'csharp' ? null : create(GetRequestSchema));
     });
 
     it('rejects replies of another type and malformed replies', async () => {
