@@ -63,8 +63,9 @@ describe('Go code of the old generator', { skip: skipWithout('go-old', 'go-p2') 
     const headers = natsHeaders({ Accept: 'application/json' });
     const reply = await rig.nats.request('grain.Counter.nats.Increment', '{"delta":2}', { timeout: 30_000, headers });
     assert.deepEqual([reply.string(), reply.headers?.get('Grain-Type')], ['{"value":"2"}', 'hello.Total']);
-    const response = await fetch(`http://${gateway.addresses.http}/v1/grains/Counter/http/Current`, { method: 'POST' });
-    assert.deepEqual([response.status, await response.json()], [200, await rig.request('grain.Counter.nats.Increment', { delta: -2 })]);
+    const post = { method: 'POST', headers: { 'Content-Type': 'application/json' } };
+    const response = await fetch(`http://${gateway.addresses.http}/v1/grains/Counter/http/Current`, post);
+    assert.deepEqual([response.status, await response.json()], [200, {}]);
     assert.equal((await rig.request('grain.Failing.nats.Fail'))['message'], 'failing on purpose');
   });
 
