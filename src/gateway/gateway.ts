@@ -4,6 +4,7 @@ import type { Logger } from '../common/logger.ts';
 import { RecentProblems } from '../common/recent-problems.ts';
 import { unlessAborted, within } from '../common/waiting.ts';
 import { telemetry } from '../member/actor/index.ts';
+import { ActorHeaders } from './api/actor-headers.ts';
 import { type DependencyStatus, dependencyStatus, type PartStatus, RECOVERY_MS, type ReadinessReport } from './api/readiness.ts';
 import { Turns } from './calls/turns.ts';
 import { findDoubts } from './checks/doubts.ts';
@@ -150,7 +151,7 @@ class Gateway implements RunningGateway {
 
     // What the APIs use. They are created in `start`.
     this.clusters = new GrainCaller({ catalog, outages, schemas, transcoder, limits, turns });
-    this.#access = new Access(config.access, catalog);
+    this.#access = new Access(config.access, catalog, new ActorHeaders(config.headers));
     this.#unhostedKinds = new UnhostedKinds(config, catalog, schemas);
     this.#state = new StateReader({
       // The dashboard shows the configuration as the user wrote it.

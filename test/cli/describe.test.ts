@@ -14,7 +14,8 @@ go.sources.all.push({
   offersIn: () => [{ membership: 'dotnet', name: 'Echo', home: { membership: go, fullName: 'Echo' }, isAvailable: () => true }],
 });
 const current = {
-  findService: (kind: string) => (['Echo', 'shop.Cart'].includes(kind) ? { name: 'shop.Echo', methods } : undefined),
+  findService: () => undefined,
+  serviceOf: (kind: string) => (['Echo', 'shop.Cart'].includes(kind) ? { name: 'shop.Echo', methods } : undefined),
   message: schemas.message.bind(schemas),
 };
 const catalog = catalogOf([go, old], { current } as unknown as LiveSchemas);

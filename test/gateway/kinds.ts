@@ -8,17 +8,23 @@ import type { Membership } from '../../src/gateway/clusters/membership.ts';
 import { Outages } from '../../src/gateway/clusters/outages.ts';
 import { Stores } from '../../src/gateway/clusters/stores.ts';
 import type { LimitsConfig } from '../../src/gateway/config/index.ts';
+import { KindServices } from '../../src/gateway/schemas/kind-services.ts';
 import type { LiveSchemas } from '../../src/gateway/schemas/live-schemas.ts';
+import { Schemas as AllSchemas } from '../../src/gateway/schemas/schemas.ts';
 import type { Transcoder } from '../../src/gateway/transcode/transcode.ts';
 import { ClusterTopology } from '../../src/member/cluster/index.ts';
+import { dialects } from '../../src/member/dialects/index.ts';
 
 type Schemas = Pick<LiveSchemas, 'current'>;
+
+const PLACE = { name: 'Place', index: 0, input: 'shop.Item', output: 'shop.Item' };
 
 /** A membership whose cluster has one member, which hosts these kinds. */
 export function hosting(name: string, kinds: readonly string[], joined = true) {
   return {
     name,
     kinds: new KindDirectory(new ClusterTopology(0n, [{ id: name, host: 'h', port: 1, kinds }], [], [])),
+    dialect: dialects.csharp,
     whyNotJoined: 'not a member yet',
     sources: { all: [] as object[] },
     cluster: { joined, silentMembers: [], known: () => undefined, ownerOf: () => undefined },
@@ -26,14 +32,15 @@ export function hosting(name: string, kinds: readonly string[], joined = true) {
 }
 
 /** Schemas that define these services. Each has the method `Place`. */
-export function schemasWith(services: readonly string[]): Schemas {
-  const all = services.map((name) => ({ name, methods: [{ name: 'Place' }] }));
-  const findService = (name: string) => all.find((service) => `.${service.name}`.endsWith(`.${name}`));
-  return { current: { findService } } as unknown as Schemas;
+export function schemasWith(services: readonly string[]): LiveSchemas {
+  const known = services.map((name) => ({ service: { name, methods: [PLACE] }, isHosted: false, hasGoPackage: false }));
+  const kinds = new KindServices(known, { memberships: [] });
+  const { findService, serviceOf } = AllSchemas.prototype;
+  return { current: { kinds, findService, serviceOf } } as unknown as LiveSchemas;
 }
 
 /** A membership without `handover` serves all its kinds itself. */
-export function catalogOf(memberships: readonly unknown[], schemas = schemasWith([])): KindCatalog {
+export function catalogOf(memberships: readonly unknown[], schemas: Schemas = schemasWith([])): KindCatalog {
   for (const each of memberships as { handover?: object }[]) each.handover ??= { has: () => false };
   return new KindCatalog(memberships as Membership[], schemas);
 }
@@ -41,7 +48,7 @@ export function catalogOf(memberships: readonly unknown[], schemas = schemasWith
 /** A membership without `request` passes it to its cluster. */
 export function callerOf(
   memberships: readonly unknown[],
-  schemas = schemasWith([]),
+  schemas: Schemas = schemasWith([]),
   transcoder = {} as Transcoder,
   limits = {} as LimitsConfig,
 ) {

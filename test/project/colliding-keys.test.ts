@@ -16,8 +16,8 @@ const translation = new Translation({
   home: go,
   methods: () => undefined,
   check() {},
-  isKnownAtHome: () => true,
-  isKnownToCallers: () => true,
+  problemAtHome: () => undefined,
+  problemForCaller: () => undefined,
   canReadErrors: () => true,
 });
 

@@ -1,5 +1,6 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { detached, excerpt } from '../../common/excerpt.ts';
+import { ActorHeaders } from './actor-headers.ts';
 import { parseCallTimeout } from './call-timeout.ts';
 import type { ContentType } from './cluster-client.ts';
 import { CONTENT_TYPES, parseAccept, parseContentType } from './media-type.ts';
@@ -15,10 +16,20 @@ export interface CallHeaders {
   readonly contentType: ContentType;
   readonly accept: ContentType;
   readonly traceparent: string | undefined;
-  /** Headers for the actor: `X-…`, `Idempotency-Key` and the trace headers. */
+  /** Headers for the actor: `Idempotency-Key`, the trace headers, and those that `ActorHeaders` selects. */
   readonly passedOn: Readonly<Record<string, string>>;
   /** The call comes from `programs` of another gateway. `passedOn` then contains all headers of its caller. @default false */
   readonly isFromGateway?: boolean;
+}
+
+export interface HeaderOptions {
+  /**
+   * Format of all bodies. `Content-Type` and an unsupported `Accept` are ignored then, because legacy clients send arbitrary values.
+   * @default the `Content-Type` header
+   */
+  readonly contentType?: ContentType | undefined;
+  /** @default `X-…` */
+  readonly actorHeaders?: ActorHeaders | undefined;
 }
 
 /** The header of an error with its `outcome`. */
@@ -46,7 +57,6 @@ const ESCAPED = /^(?:[\w.~!'()*-]|%[\da-f]{2})+$/i;
 const RETURNABLE = /^[ -~]{0,1024}$/;
 /** A program that forwards a reply or a dead letter can also forward these headers. */
 const OF_OTHERS: ReadonlySet<string> = new Set(['grain-error', 'grain-outcome', 'grain-message-id']);
-const WORD_START = /(?:^|-)[a-z]/g;
 
 /** Like `NO_HEADERS`, for a fixed format of the body. */
 export function noHeaders(contentType: ContentType): CallHeaders {
@@ -57,13 +67,12 @@ export function noHeaders(contentType: ContentType): CallHeaders {
  * Reads the headers of a call. Names are case-insensitive. A header that the gateway uses must not have two different values. Several values of
  * a header for the actor are joined.
  *
- * @param fixed the format of the body, if configured. `Content-Type` is ignored then, because legacy clients send arbitrary values
- * @param isStream ignores `Grain-Resend`, because a stream delivers at least once. With this or `fixed`, an unsupported `Accept` is ignored too
+ * @param isStream ignores `Grain-Resend`, because a stream delivers at least once. An unsupported `Accept` is ignored too
  * @throws ProtogateError BAD_REQUEST naming the invalid header
  */
 export function readCallHeaders(
   headers: Iterable<readonly [name: string, values: readonly string[]]>,
-  fixed?: ContentType,
+  { contentType: fixed, actorHeaders = ActorHeaders.default }: HeaderOptions = {},
   isStream = false,
 ): CallHeaders {
   let membership: string | undefined;
@@ -112,14 +121,13 @@ export function readCallHeaders(
         case 'idempotency-key':
           passedOn['Idempotency-Key'] = onlyValue(name, value, passedOn['Idempotency-Key']);
           break;
-        default:
-          if (lowerCase.startsWith('x-')) {
-            // Actors distinguish upper and lower case, but HTTP proxies and some clients change it.
-            const key = lowerCase.replace(WORD_START, (start) => start.toUpperCase());
-            passedOn[key] = joined(passedOn[key], value);
-          } else if (fixed === undefined && lowerCase.startsWith('grain-') && !OF_OTHERS.has(lowerCase)) {
+        default: {
+          const key = actorHeaders.nameOf(lowerCase);
+          if (key !== undefined) passedOn[key] = joined(Object.hasOwn(passedOn, key) ? passedOn[key] : undefined, value);
+          else if (fixed === undefined && lowerCase.startsWith('grain-') && !OF_OTHERS.has(lowerCase)) {
             throw new ProtogateError('BAD_REQUEST', `the header ${name} does not exist; correct the name`);
           }
+        }
       }
     }
   }

@@ -17,3 +17,11 @@ export function parseCallTimeout(value: string): number {
   if (timeoutMs) return timeoutMs;
   throw new ProtogateError('BAD_REQUEST', `Grain-Timeout: "${excerpt(value)}" is not a duration such as 300ms or 2s`);
 }
+
+/**
+ * How long a proxy must recognize a repeated call, in ms. C# sends a call again every 5 s until it has the reply. If this process was stalled,
+ * both calls arrive at the same time. Members remove a process that is stalled for 10 s.
+ */
+export function deduplicationWindowMs(timeoutMs: number): number {
+  return Math.max(10_000, timeoutMs + 5000);
+}

@@ -134,7 +134,7 @@ function allow({ subjects, route }: Calls, { prefix }: Pick<NatsConfig, 'prefix'
 /** Finds methods that no kind of the rule has. Ignores rules with a kind that the schemas do not define. */
 export function findAccessSchemaProblems({ access }: Pick<GatewayConfig, 'access'>, schemas: Schemas): ConfigProblem[] {
   return inEach('access', access, ({ kinds = [], allow = [] }) => {
-    const services = kinds.flatMap((kind) => schemas.findService(kind) ?? []);
+    const services = kinds.flatMap((kind) => schemas.serviceOf(kind, undefined) ?? []);
     if (kinds.length === 0 || services.length < kinds.length) return [];
     const methods = services.flatMap((service) => service.methods.map(({ name }) => name));
     const unknown = allow.filter((name) => name !== BARE_METHOD && !methods.includes(name));

@@ -36,7 +36,8 @@ export function findFederationSchemaProblems({ federation, memberships }: Federa
     // Go members do not send the type of the argument.
     const needsSchema = hasKotlin || (home.grain.needsTypeName && callers.some((dialect) => dialect !== home));
     const problem =
-      (needsSchema ? findKindProblem(kind, schemas) : undefined) ?? (hasKotlin ? findSharedArgument(schemas.findService(kind)) : undefined);
+      (needsSchema ? findKindProblem(kind, from, schemas) : undefined) ??
+      (hasKotlin ? findSharedArgument(schemas.serviceOf(kind, from)) : undefined);
     return problem === undefined ? [] : [{ key: 'kind', ...problem }];
   });
 }

@@ -6,7 +6,7 @@ import { type ConfigProblem, inEach } from '../config/problem.ts';
 import { ProgramSubject } from '../config/program-subject.ts';
 import type { GatewayConfig, MembershipConfig, ProgramConfig } from '../config/schema.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
-import { findKindProblem } from '../schemas/kind-problem.ts';
+import { findServiceProblem } from '../schemas/kind-problem.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import { findSharedArgument } from '../schemas/shared-argument.ts';
 import { cannotHost, memberTtlProblem } from './memberships.ts';
@@ -30,7 +30,7 @@ export function findProgramSchemaProblems(
   return inEach('programs', programs, function* ({ kind, in: membership, state }, position): Iterable<ConfigProblem> {
     const dialect = dialectOf(membership, memberships);
     const problem =
-      findKindProblem(kind, schemas) ?? (isClusterDialect(dialect) ? undefined : findSharedArgument(schemas.findService(kind)));
+      findServiceProblem(kind, schemas) ?? (isClusterDialect(dialect) ? undefined : findSharedArgument(schemas.findService(kind)));
     if (problem !== undefined) yield { key: 'kind', ...problem };
     for (const { name, output } of schemas.findService(kind)?.methods ?? [])
       if (isFrameworkType(output))

@@ -14,7 +14,7 @@ import { findBodyProblem } from './route-bodies.ts';
  * @param ignoreCase accept names in `body` that differ in upper and lower case
  */
 export function* findSchemaProblems(
-  { kind, method, type, body }: RouteConfig,
+  { kind, method, type, body, membership }: RouteConfig,
   schemas: Schemas,
   ignoreCase: boolean,
 ): Iterable<ConfigProblem> {
@@ -25,8 +25,8 @@ export function* findSchemaProblems(
   const name = constantOf(kind);
   const rpc = constantOf(method);
   if (name === undefined || rpc === undefined || rpc === BARE_METHOD) return;
-  const service = schemas.findService(name);
-  const problem = findKindProblem(name, schemas, 'add its .proto file to schemas, or set type');
+  const service = schemas.serviceOf(name, membership);
+  const problem = findKindProblem(name, membership, schemas, 'set type instead of method');
   if (problem !== undefined) yield { key: 'kind', ...problem };
   else if (service !== undefined) {
     const found = service.methods.find((known) => known.name === rpc);

@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.ts';
 import { ConfigError, type ConfigProblem, type GatewayConfig } from '../config/index.ts';
 import { inEach } from '../config/problem.ts';
+import { findServiceProblem } from '../schemas/kind-problem.ts';
 import type { LiveSchemasOptions } from '../schemas/live-schemas.ts';
 import { Schemas } from '../schemas/schemas.ts';
 import { findAccessSchemaProblems } from './access.ts';
@@ -22,7 +23,7 @@ export function loadSchemas(
   config: SchemaUsers & Pick<GatewayConfig, 'schemas' | 'schemaImports' | 'nats' | 'host'>,
   hosted: Schemas['hosted'] = config.host === undefined ? [] : undefined,
 ): Schemas {
-  const schemas = readSchemas(config).withHosted(hosted);
+  const schemas = readSchemas(config).withHosted(hosted, config);
   // With a bucket, the routes are compared later: the bucket has not been read yet and may contain the missing types.
   const problems = config.nats?.schemaBucket === undefined ? findSchemaConflicts(config, schemas) : [];
   if (problems.length === 0) return schemas;
@@ -41,6 +42,12 @@ export function checkedAgainst(...[config, hosted]: Parameters<typeof loadSchema
 export function findSchemaConflicts(config: SchemaUsers, schemas: Schemas): ConfigProblem[] {
   const ignoreCase = config.fieldNames === 'ignoreCase';
   return [
+    ...inEach('memberships', config.memberships, ({ kinds = [] }) =>
+      inEach('kinds', kinds, ({ service }) => {
+        const problem = service ? findServiceProblem(service, schemas) : undefined;
+        return problem === undefined ? [] : [{ key: 'service', ...problem }];
+      }),
+    ),
     ...inEach('routes', config.routes, (route) => findSchemaProblems(route, schemas, ignoreCase)),
     ...findStreamSchemaProblems(config, schemas, ignoreCase),
     ...findFederationSchemaProblems(config, schemas),

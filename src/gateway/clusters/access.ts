@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ProtogateError } from '../../common/errors.ts';
 import { excerpt } from '../../common/excerpt.ts';
+import { ActorHeaders } from '../api/actor-headers.ts';
 import type { AnyCall } from '../api/cluster-client.ts';
 import type { Resolved } from '../api/clusters.ts';
 import { AccessRule, type Answer, anyOf, type CalledKind } from '../config/access-rule.ts';
@@ -14,18 +15,21 @@ interface Entry {
   readonly token: Buffer | undefined;
 }
 
-/** The headers that every caller can pass to an actor, and those that gateways add. Only calls from other gateways have further ones. */
-const COMMON_HEADER = /^(?:x-|(?:traceparent|tracestate|baggage|b3|idempotency-key|nats-msg-id|protogate-(?:passed|stream))$)/i;
+/** The headers that callers pass to an actor besides `actorHeaders`, and those that gateways add. Only other gateways send further ones. */
+const COMMON_HEADER = /^(?:traceparent|tracestate|baggage|b3|idempotency-key|nats-msg-id|protogate-(?:passed|stream))$/i;
 
 /**
  * Applies the access rules (docs/nats-operating.md). Without rules, every call is allowed. As soon as one rule exists, for NATS or HTTP, only calls
  * that match a rule are allowed.
  */
 export class Access implements HttpAccess {
+  /** The headers that every caller can pass to an actor. */
+  readonly actorHeaders: ActorHeaders;
   readonly #rules: readonly Entry[];
   readonly #catalog: Pick<KindCatalog, 'ruleMeans'>;
 
-  constructor(rules: readonly AccessConfig[], catalog: Pick<KindCatalog, 'ruleMeans'>) {
+  constructor(rules: readonly AccessConfig[], catalog: Pick<KindCatalog, 'ruleMeans'>, actorHeaders = ActorHeaders.default) {
+    this.actorHeaders = actorHeaders;
     this.#catalog = catalog;
     this.#rules = rules.map((rule) => ({ rule: new AccessRule(rule), token: rule.token && digest(rule.token.reveal()) }));
   }
@@ -42,7 +46,9 @@ export class Access implements HttpAccess {
   /** @throws ProtogateError DENIED if no rule allows the call on this subject; AmbiguousKind if this is not known at the moment */
   admitNats(subject: string, call: AnyCall, resolved: Resolved): void {
     if (!this.restricts) return;
-    const headers = Object.keys(call.headers).filter((name) => !COMMON_HEADER.test(name));
+    const headers = Object.keys(call.headers).filter(
+      (name) => !COMMON_HEADER.test(name) && this.actorHeaders.nameOf(name.toLowerCase()) === undefined,
+    );
     const called = 'kind' in call ? this.#called(call.kind, call.method, resolved) : undefined;
     if (this.#anyRule(({ rule }) => rule.allowsNats(subject, headers, called))) return;
     const detail = headers.length === 0 ? '' : ` with the headers ${excerpt(headers.join(', '))} (access[].headers)`;

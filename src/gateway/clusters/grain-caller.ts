@@ -2,6 +2,7 @@ import { ByteBudget } from '../../common/byte-budget.ts';
 import { notApplied, ProtogateError } from '../../common/errors.ts';
 import { InFlight } from '../../common/in-flight.ts';
 import { makeRoom } from '../../common/make-room.ts';
+import { errorFor } from '../../common/problem.ts';
 import { within } from '../../common/waiting.ts';
 import { EncodedMessage, type Headers, MessageEnvelope, PID } from '../../member/actor/index.ts';
 import { GrainError, withOutcomeOf } from '../../member/cluster/index.ts';
@@ -27,6 +28,7 @@ import { MAX_KINDS } from '../api/max-kinds.ts';
 import { checkNameLengths } from '../api/name-length.ts';
 import { LARGE_BODY_BYTES, type Turns } from '../calls/turns.ts';
 import type { LimitsConfig } from '../config/index.ts';
+import { findKindProblem } from '../schemas/kind-problem.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { KindNotDescribed } from '../schemas/schemas.ts';
 import { NULL_BODIES } from '../transcode/null-body.ts';
@@ -125,9 +127,9 @@ export class GrainCaller implements Clusters {
   async #where(kind: string, identity: string, options: WhereOptions, resolved: Resolved | undefined): Promise<ActivationInfo> {
     const { membership: only, activate = false, peek = false, signal } = options;
     checkNameLengths({ kind, identity });
-    const { membership, kind: fullName } =
-      this.#hostOf(resolved) ?? (await this.#whenLocated(kind, only, activate ? this.#limits.requestTimeout : 0, signal));
-    if (resolved !== undefined) this.#catalog.checkSameKind(kind, resolved, fullName);
+    const located = this.#hostOf(resolved) ?? (await this.#whenLocated(kind, only, activate ? this.#limits.requestTimeout : 0, signal));
+    if (resolved !== undefined) this.#catalog.checkSameKind(kind, resolved, located);
+    const { membership, kind: fullName } = located;
     const { cluster, name } = membership;
     const info = (status: ActivationInfo['status'], pid?: PID): ActivationInfo => ({
       pid: pid === undefined ? null : { address: pid.address, id: pid.id },
@@ -241,19 +243,16 @@ export class GrainCaller implements Clusters {
       if (located === undefined) {
         const startedMs = performance.now();
         located = await this.#whenLocated(call.kind, call.membership, this.#timeoutOf(call), call.signal);
-        this.#catalog.checkSameKind(call.kind, resolved, located.kind);
+        this.#catalog.checkSameKind(call.kind, resolved, located);
         Object.assign(resolved, this.#catalog.resolve(call));
         call = this.#withRemainingTime(call, startedMs);
       }
       const { membership, kind } = located;
       const { grain } = membership.dialect;
-      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(kind, call.method));
+      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(located, call.method));
       const message = method === undefined ? this.#bareMessage(call.messageType, call) : this.#grainMessage(grain, method, call);
-      if (method === undefined && !membership.canReceive(message.typeName, kind))
-        throw new ProtogateError(
-          'BAD_REQUEST',
-          `${kind} cannot receive ${message.typeName}, because the .proto file of the kind does not contain it: correct the type, or add it to memberships[].wire.types`,
-        );
+      const typeProblem = method === undefined ? membership.typeProblem(message.typeName, kind) : undefined;
+      if (typeProblem !== undefined) throw errorFor('BAD_REQUEST', typeProblem);
       // Release the body, which can be large: an async function keeps its parameters in memory while it waits.
       call = { ...call, body: NO_BYTES };
       const isProgram = membership.kinds.isProgram(kind);
@@ -305,8 +304,8 @@ export class GrainCaller implements Clusters {
   }
 
   #requestOptions(call: CallBase & { readonly method?: string }) {
-    const { signal, headers, method, resend, callId } = call;
-    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, resend, callId };
+    const { signal, headers, method, resend, callId, onSent } = call;
+    return { timeoutMs: this.#timeoutOf(call), signal, headers: hasAny(headers) ? headers : undefined, method, resend, callId, onSent };
   }
 
   #timeoutOf({ timeoutMs }: CallBase): number {
@@ -325,12 +324,12 @@ export class GrainCaller implements Clusters {
   }
 
   /** For a method that was not resolved. @throws BAD_REQUEST with the reason */
-  #method(kind: string, name: string): KindMethod {
-    const service = this.#schemas.current.serviceFor(kind);
+  #method({ kind, membership }: HostedKind, name: string): KindMethod {
+    const { current } = this.#schemas;
+    const service = current.serviceOf(kind, membership.name);
     if (service === undefined) {
-      throw new KindNotDescribed(
-        `no schema defines the kind ${kind}: add its .proto file to schemas, or call ${BARE_METHOD} with a message type`,
-      );
+      const problem = findKindProblem(kind, membership.name, current, `call the method ${BARE_METHOD} with the header Grain-Type`);
+      throw new KindNotDescribed(problem ?? { message: `no schema defines the kind ${kind}, and the module in \`host\` is not loaded` });
     }
     const method = service.methods.find((candidate) => candidate.name === name);
     if (method === undefined) {
@@ -413,9 +412,11 @@ function hasAny(headers: Headers): boolean {
 }
 
 /** Converts an error to one with an API error code. The reason of the caller's signal stays as it is. */
-function failureOf(error: unknown, { signal, timeoutMs = 0 }: CallBase, maxTimeoutMs: number): unknown {
+function failureOf(error: unknown, { signal, timeoutMs }: CallBase, maxTimeoutMs: number): unknown {
   if (signal?.aborted === true && error === signal.reason) return error;
-  const isShortened = error instanceof ProtogateError && error.code === 'TIMEOUT' && timeoutMs > maxTimeoutMs;
-  if (isShortened) error.append(' (the maximum deadline, limits.maxTimeout)');
+  if (error instanceof ProtogateError && error.code === 'TIMEOUT') {
+    if (timeoutMs === undefined) error.append('; to wait longer, send the header Grain-Timeout or set limits.requestTimeout');
+    else if (timeoutMs > maxTimeoutMs) error.append(' (the maximum deadline, limits.maxTimeout)');
+  }
   return toApiError(error);
 }

@@ -44,6 +44,7 @@ export class AmbiguousKind extends ProtogateError {
  * 2. If the schemas define one service with this short name, the name means the kind of this service. So no member can get its calls by hosting
  *    a kind with the same short name.
  * 3. Otherwise, the name can mean every kind with this short name.
+ * 4. If no kind has such a name, the name of a service means the kind of its generated code: see `#generatedFrom`.
  */
 export class KindCatalog {
   readonly memberships: readonly Membership[];
@@ -112,7 +113,21 @@ export class KindCatalog {
     for (const membership of candidates) {
       for (const kind of membership.kinds.withShortName(name)) if (canMean(name, kind, this.#schemas)) found.push({ membership, kind });
     }
-    return found;
+    return found.length > 0 ? found : this.#generatedFrom(name, candidates);
+  }
+
+  /**
+   * The hosted kinds that the generated code of a service has. None if the languages of the candidates give it different names. Otherwise the
+   * calls of the C# kind `shop.Order` would reach the Go kind `Order` while no C# member runs.
+   */
+  #generatedFrom(name: string, candidates: readonly Membership[]): readonly HostedKind[] {
+    const { current } = this.#schemas;
+    const service = current.findService(name);
+    const [kind, other] = new Set(service && candidates.map(({ dialect }) => dialect.grain.kindNameOf(service.name)));
+    if (kind === undefined || other !== undefined) return [];
+    return candidates
+      .filter((membership) => membership.kinds.hosts(kind) && current.serviceOf(kind, membership.name) === service)
+      .map((membership) => ({ membership, kind }));
   }
 
   /** Returns the only kind that a name can mean. Undefined if no member hosts one. @throws AmbiguousKind */
@@ -146,12 +161,13 @@ export class KindCatalog {
     const found = this.named(name, only);
     const first = found[0];
     const kind = found.length === 1 || found.every((other) => other.kind === first?.kind) ? first?.kind : undefined;
+    const membership = found.length === 1 ? first?.membership.name : undefined;
     const service =
-      kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.#schemas.current.findService(kind);
+      kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.#schemas.current.serviceOf(kind, membership);
     return {
       isKnown: first !== undefined || this.missing(name, only) !== undefined,
       kind,
-      membership: found.length === 1 ? first?.membership.name : undefined,
+      membership,
       method: service?.methods.find((known) => known.name === method),
     };
   }
@@ -163,7 +179,8 @@ export class KindCatalog {
   offeredKind(name: string, home: Membership): string | undefined {
     const found = this.named(name, home.name);
     if (found.length > 0) return found.length === 1 ? found[0]?.kind : undefined;
-    const generated = home.dialect.grain.kindNameOf(this.#schemas.current.findService(name)?.name ?? name);
+    // With a schema, `named` has found the kind of the service.
+    const generated = this.#schemas.current.findService(name) === undefined ? home.dialect.grain.kindNameOf(name) : name;
     return home.kinds.hosts(generated) ? generated : undefined;
   }
 
@@ -172,11 +189,13 @@ export class KindCatalog {
    * as soon as the member lists change. All memberships count. If a caller could choose one, it could choose the meaning of the rule.
    * @param called the name that the caller used
    */
-  ruleMeans(name: string, called: string, { kind: hosted }: Pick<Resolved, 'kind'>): boolean | undefined {
+  ruleMeans(name: string, called: string, { kind: hosted, membership }: Pick<Resolved, 'kind' | 'membership'>): boolean | undefined {
     // The list could give the called name another meaning.
     if (hosted === undefined && this.memberships.some(({ kinds }) => kinds === KindDirectory.unknown)) return undefined;
     const kind = hosted ?? called;
     if (name === kind) return true;
+    if (this.#generatedFrom(name, this.memberships).some((each) => each.kind === hosted && each.membership.name === membership))
+      return true;
     const isShort = name === shortNameOf(kind) || (hosted === undefined && called === shortNameOf(name));
     if (!isShort) return false;
     const service = this.#schemas.current.findService(shortNameOf(name))?.name;
@@ -190,8 +209,8 @@ export class KindCatalog {
    * another kind. A name without a meaning was admitted as written, so it can only reach the kind that it would mean in a rule.
    * @throws AmbiguousKind
    */
-  checkSameKind(name: string, { kind: admitted }: Resolved, kind: string): void {
-    if (admitted === undefined ? this.ruleMeans(name, name, { kind }) : admitted === kind) return;
+  checkSameKind(name: string, { kind: admitted }: Resolved, { kind, membership }: HostedKind): void {
+    if (admitted === undefined ? this.ruleMeans(name, name, { kind, membership: membership.name }) : admitted === kind) return;
     const summary = `${name} meant ${admitted ?? 'no hosted kind'} when the call arrived, and means ${kind} now`;
     throw new AmbiguousKind(summary, 'use the full name of the kind');
   }
@@ -253,9 +272,16 @@ export class KindCatalog {
     return canMean(name, kind, this.#schemas) || name === this.#schemas.current.findService(kind)?.name;
   }
 
-  #infoOfMissing({ kind, membership = '' }: NamedKind): KindInfo {
-    const service = this.#schemas.current.findService(kind);
-    return { kind, membership, members: [], offeredIn: [], ...(service && { service: service.name }), methods: service?.methods ?? [] };
+  #infoOfMissing({ kind, membership }: NamedKind): KindInfo {
+    const service = this.#schemas.current.serviceOf(kind, membership);
+    return {
+      kind,
+      membership: membership ?? '',
+      members: [],
+      offeredIn: [],
+      ...(service && { service: service.name }),
+      methods: service?.methods ?? [],
+    };
   }
 
   #offers(): readonly KindOffer[] {
@@ -263,7 +289,7 @@ export class KindCatalog {
   }
 
   #infoOf({ membership, kind }: HostedKind, allOffers: readonly KindOffer[]): KindInfo {
-    const service = this.#schemas.current.findService(kind);
+    const service = this.#schemas.current.serviceOf(kind, membership.name);
     const offers = allOffers.filter(({ home, isAvailable }) => home.membership === membership && home.fullName === kind && isAvailable());
     return {
       kind,

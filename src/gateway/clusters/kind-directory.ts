@@ -17,6 +17,8 @@ export class KindDirectory {
   readonly #members = new Map<string, string[]>();
   readonly #forwarded = new Set<string>();
   readonly #programs = new Set<string>();
+  /** The results of `kindsBeside`. */
+  readonly #beside = new Map<string, readonly string[]>();
   /** Short name → full names. */
   readonly #fullNames = new Map<string, string[]>();
 
@@ -68,6 +70,18 @@ export class KindDirectory {
   /** Whether a gateway forwards calls of this kind to another cluster. @param name full or short name */
   isForwarded(name: string): boolean {
     return [...this.#forwarded].some((kind) => kind === name || shortNameOf(kind) === name);
+  }
+
+  /** The kinds that each host of this kind hosts. */
+  kindsBeside(kind: string): readonly string[] {
+    const hosts = this.hostsOf(kind);
+    if (hosts.length === 0) return [];
+    if (!this.#beside.has(kind))
+      this.#beside.set(
+        kind,
+        this.kinds.filter((other) => hosts.every((host) => this.hostsOf(other).includes(host))),
+      );
+    return this.#beside.get(kind)!;
   }
 
   /** Addresses of the members that host a kind. */

@@ -42,8 +42,6 @@ export interface KindSource {
   dependencies?(): readonly DependencyStatus[];
   /** Kinds of other clusters that the members of a membership can call. */
   offersIn?(membership: Membership): readonly KindOffer[];
-  /** Types of the replies that the members can receive from these kinds. Go members crash on a type that they do not have. */
-  replyTypesIn?(membership: Membership): Iterable<string>;
   /** Called with the members of a cluster, before this process joins it. An error fails this attempt to join. */
   checkMembers?(membership: Membership, members: readonly Member[]): void | Promise<void>;
   /** Called before the memberships join, if the configuration has `nats`. It is perhaps not connected yet. */

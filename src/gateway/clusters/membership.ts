@@ -2,6 +2,7 @@ import { notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import { Listeners } from '../../common/listeners.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { Problem } from '../../common/problem.ts';
 import { deferred, within } from '../../common/waiting.ts';
 import type { ActorMetrics, Telemetry } from '../../member/actor/index.ts';
 import {
@@ -78,7 +79,7 @@ export class Membership {
   readonly #deps: MembershipDeps;
   readonly #logger: Logger;
   readonly #watchers = new Listeners();
-  readonly #types: PeerTypes;
+  readonly types: PeerTypes;
   readonly #multipleActivations = new Map<string, number>();
   #sources = new KindSources([]);
   /** The memberships of this process that use the same Consul service with another dialect. */
@@ -112,14 +113,7 @@ export class Membership {
       dependenciesOf: (kind) => this.#dependenciesOf(kind),
       onChange: () => this.updateKinds(),
     });
-    const replyTypes = () => this.#sources.all.flatMap((source) => [...(source.replyTypesIn?.(this) ?? [])]);
-    this.#types = new PeerTypes({
-      dialect: this.dialect,
-      types: config.wire.types,
-      schemas: deps.schemas,
-      replyTypes,
-      logger: this.#logger,
-    });
+    this.types = new PeerTypes({ config, dialect: this.dialect, schemas: deps.schemas, logger: this.#logger });
   }
 
   /**
@@ -135,7 +129,7 @@ export class Membership {
       onJoined: () => this.#onJoined(),
       onFailure: (error) => this.#onFailure(error),
     });
-    this.#unwatchSchemas = this.#deps.schemas.onChange(() => this.#types.declare(this.cluster, this.#directory));
+    this.#unwatchSchemas = this.#deps.schemas.onChange(() => this.types.declare(this.cluster, this.#directory));
   }
 
   get cluster(): Cluster {
@@ -207,9 +201,10 @@ export class Membership {
     return pid !== undefined && !this.cluster.silentMembers.includes(pid.address);
   }
 
-  /** See `PeerTypes.canReceive`. */
-  canReceive(typeName: string, kind: string): boolean {
-    return this.#types.canReceive(typeName, kind, this.#directory.hostsOf(kind).includes(this.cluster.address));
+  /** See `PeerTypes.problemForHosts`. If this gateway hosts the kind, the module of the kind declares its types. */
+  typeProblem(typeName: string, kind: string): Problem | undefined {
+    const isDeclared = this.#directory.hostsOf(kind).includes(this.cluster.address);
+    return isDeclared ? undefined : this.types.problemForHosts(typeName, kind, this.#directory);
   }
 
   /** Calls the listener after every change of the members or of `cluster`. @returns a function that removes the listener */
@@ -379,7 +374,7 @@ export class Membership {
 
   /** @throws ConfigError if this process must not join these members */
   async #checkMembers(cluster: Cluster, members: readonly Member[]): Promise<void> {
-    const problems = members.flatMap(({ kinds }) => this.#types.methodProblems(kinds));
+    const problems = members.flatMap(({ kinds }) => this.types.methodProblems(kinds));
     if (problems.length > 0) throw new ConfigError(problems.map((message) => ({ key: 'schemas', message })));
     this.#checked = cluster;
     try {
@@ -413,7 +408,7 @@ export class Membership {
   #onTopology(topology: ClusterTopology): void {
     this.#hasSeenTopicHost ||= topology.members.some(({ kinds }) => kinds.includes(TOPIC_KIND));
     this.#directory = new KindDirectory(topology, this.#hiddenKinds(), this.handover.kinds);
-    this.#types.declare(this.cluster, this.#directory);
+    this.types.declare(this.cluster, this.#directory);
     this.#watchers.emit();
   }
 
@@ -424,7 +419,7 @@ export class Membership {
   #hiddenKinds(): readonly string[] {
     const internal = this.#sources.all.flatMap((source) => source.internal ?? []);
     const publisher = this.dialect.grain.kindNameOf(Nats.typeName);
-    const service = this.#deps.schemas.current.findService(publisher)?.name ?? Nats.typeName;
+    const service = this.#deps.schemas.current.serviceOf(publisher, this.name)?.name ?? Nats.typeName;
     return [...internal.map((kind) => kindName(kind, this.dialect.name)), ...(service === Nats.typeName ? [publisher] : [])];
   }
 

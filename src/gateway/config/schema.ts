@@ -4,6 +4,7 @@ import { readToken, type Secret } from '../../common/secret.ts';
 import { type Dialect, dialects, isClusterDialect, lookupsOf } from '../../member/dialects/index.ts';
 import { readConsulUrl } from '../../member/providers/consul/http.ts';
 import { clusterNameProblem } from '../../member/providers/kubernetes/labels.ts';
+import { headerEntryProblem } from '../api/actor-headers.ts';
 import { readServers } from '../nats/index.ts';
 import { SubjectPattern } from '../nats/subject-pattern.ts';
 import { count, duration, fileOrFolder, flag, hostPort, nodeAddress, path, secret, secretText, size, text } from './values.ts';
@@ -71,6 +72,14 @@ const provider = z
     return z.NEVER;
   });
 
+const kind = z.strictObject({
+  kind: text().describe('Name of the kind, as its members have it'),
+  service: z
+    .union([text(), z.literal(false)], { error: 'must be the name of a service, or false' })
+    .describe('Service that describes the kind; false = the kind has no generated code; default: the service with the name of the kind')
+    .exactOptional(),
+});
+
 const membership = z
   .strictObject({
     name: z
@@ -105,6 +114,7 @@ const membership = z
         'true = host a share of the topics, as a member; false = never; default: only until the gateway has seen another member that hosts them',
       )
       .exactOptional(),
+    kinds: z.array(kind).describe('Kinds of this cluster for which the gateway needs more than their name').exactOptional(),
     tls: z
       .strictObject({
         cert: path().describe('Certificate of this member (PEM file)'),
@@ -126,7 +136,9 @@ const membership = z
           .prefault('auto'),
         types: z
           .array(text())
-          .describe('Additional Protobuf types that the programs of all Go members or Kotlin nodes contain')
+          .describe(
+            'Additional Protobuf types that the programs of the Go members or Kotlin nodes contain; in Go, a type stands for its whole file',
+          )
           .prefault([]),
         replies: replyForm()
           .describe(
@@ -139,7 +151,7 @@ const membership = z
     memberTtl: duration(2000).describe('TTL of the Consul health check, renewed every second; default: 10s').exactOptional(),
   })
   .check(({ value, issues }) => {
-    const report = (keys: string[], message: string) => issues.push({ code: 'custom', path: keys, message, input: value });
+    const report = (keys: (string | number)[], message: string) => issues.push({ code: 'custom', path: keys, message, input: value });
     const dialect: Dialect = dialects[value.dialect];
     const lookups = lookupsOf(dialect);
     if (value.lookup !== undefined && !lookups.includes(value.lookup)) {
@@ -177,6 +189,8 @@ const membership = z
     if (value.tls !== undefined && dialect.lacksTls) {
       report(['tls'], 'is not supported with dialect classic: Kotlin nodes have no TLS');
     }
+    for (const [index, entry] of (value.kinds ?? []).entries())
+      if (value.kinds?.findIndex((other) => other.kind === entry.kind) !== index) report(['kinds', index, 'kind'], 'has an earlier entry');
     if (value.wire.form !== 'auto' && !dialect.hasSeveralWireForms) report(['wire', 'form'], 'requires dialect go');
     if (value.wire.replies !== 'auto' && !dialect.grain.adaptReplies) report(['wire', 'replies'], 'requires dialect go');
     if (value.advertise === undefined && ['0.0.0.0', '::'].includes(value.listen.host)) {
@@ -335,8 +349,7 @@ const federation = z.strictObject({
     .describe('Name of the kind in these memberships; default: the name that the code generators of their language use')
     .exactOptional(),
   timeout: duration(1)
-    .refine((value) => value < 5000, { error: 'must be below 5s, because C# members send a request again after 5s' })
-    .describe('Deadline of a call; must be below 5s')
+    .describe('Deadline of a call; set it below the deadline of the callers, which is 5s by default')
     .prefault(`${FEDERATION_TIMEOUT_MS}ms`),
   resend: flag()
     .describe('false = at most once: a call that may have arrived is not sent again; default: header Grain-Resend, else true')
@@ -396,7 +409,7 @@ const access = z.strictObject({
   allow: z.array(text()).min(1, { error: 'is empty' }).describe('Allowed methods; default: all').exactOptional(),
   headers: z
     .array(text())
-    .describe('Additional headers that other gateways can pass to actors over NATS; * = any; X-… and trace headers are always allowed')
+    .describe('Additional headers that other gateways can pass to actors over NATS; * = any; those of the key headers are always allowed')
     .exactOptional(),
   token: secretText(readToken).describe('Bearer token that HTTP requests must have; default: none').exactOptional(),
 });
@@ -440,6 +453,15 @@ export const configSchema = z.strictObject({
     .array(fileOrFolder())
     .describe('Folders in which the imports of the schemas are searched; only imported files are read, and their services are not kinds')
     .exactOptional(),
+  headers: z
+    .array(
+      text().check(({ value, issues }) => {
+        const message = headerEntryProblem(value);
+        if (message !== undefined) issues.push({ code: 'custom', message, input: value });
+      }),
+    )
+    .describe('Headers that actors get besides X-… and trace headers, written as the actors read them: names, or prefixes such as ce-*')
+    .prefault([]),
   unknownFields: z
     .enum(['reject', 'ignore'])
     .describe('Unknown fields in JSON and MessagePack bodies: reject the request, or ignore them')

@@ -34,7 +34,7 @@ function findOutages(subject: Subject): readonly Finding[] {
 function findUnhosted({ config, catalog, schemas }: Subject): readonly Finding[] {
   const programs = config.programs.map(({ kind }) => schemas.current.findService(kind));
   return [...namedKinds({ ...config, federation: [], programs: [] })].flatMap((named) => {
-    const service = schemas.current.findService(named.kind);
+    const service = schemas.current.serviceOf(named.kind, named.membership);
     const isKnown = catalog.candidates(named.membership).every(({ name, cluster }) => cluster.joined && !canHostKinds(config, name));
     if (!isKnown || service === undefined || programs.includes(service) || catalog.hostsOf(named).length > 0) return [];
     return { status: 'warning', title: `${catalog.noHostOf(named.kind, named.membership)} (${named.key})`, remedy: REMEDIES.kind };

@@ -39,11 +39,16 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
     const title = `the static member list of ${name} contains no kinds, so their actors cannot be called`;
     findings.push({ status: 'warning', title, remedy: 'write { address, kinds } in memberships[].provider.static.members' });
   }
-  const undefinedKinds = schemas.incomplete ? [] : kinds.kinds.filter((kind) => findKindProblem(kind, schemas.current) !== undefined);
+  for (const { kind } of membership.config.kinds ?? []) {
+    if (kinds.hosts(kind) || hostsActors(subject, membership)) continue;
+    const problem = prefixed(`no member hosts ${kind} (kinds of the membership ${name})`, catalog.hint(kind, name));
+    findings.push({ ...problemIn(problem, 'write the name that `protogate kinds` shows'), status: 'warning' });
+  }
+  const undefinedKinds = schemas.incomplete ? [] : kinds.kinds.filter((kind) => findKindProblem(kind, name, schemas.current) !== undefined);
   const [first] = undefinedKinds;
   if (first !== undefined) {
     const detail = undefinedKinds.length > 1 ? `all such kinds: ${listed(undefinedKinds)}` : undefined;
-    findings.push({ ...problemIn(findKindProblem(first, schemas.current)!), status: 'warning', ...(detail && { detail }) });
+    findings.push({ ...problemIn(findKindProblem(first, name, schemas.current)!), status: 'warning', ...(detail && { detail }) });
   }
   const single = kinds.kinds.filter((kind) => kinds.hostsOf(kind).length === 1);
   if (single.length > 0 && isClusterDialect(membership.dialect))
@@ -114,7 +119,7 @@ function checkFederation(subject: Subject): readonly Finding[] {
       const unhosted = new UnhostedKinds(config, catalog, schemas).describeKind(named);
       return [problemIn(unhosted, `correct ${key}.kind, or start the members that host it`)];
     }
-    const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, schemas.current);
+    const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, entry.from, schemas.current);
     if (problem !== undefined) return [problemIn(prefixed(`${key}: `, problem))];
     return entry.to.map((target): Finding => {
       const { cluster, dialect } = catalog.membership(target);
@@ -126,7 +131,7 @@ function checkFederation(subject: Subject): readonly Finding[] {
       return {
         status: 'ok',
         title,
-        detail: `hosted by ${listed(from.kinds.hostsOf(fullName))}; schema: ${home.service?.name}`,
+        detail: `hosted by ${listed(from.kinds.hostsOf(fullName))}; schema: ${home.service?.name ?? 'none'}`,
         membership: target,
       };
     });

@@ -4,9 +4,10 @@ import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Context, EncodedMessage, type Headers, type PID, type RootContext, Stopping, Touch } from '../../member/actor/index.ts';
 import { asRefusal, type ClusterInit, callIdToPassOn, RESEND_HEADER, RefusalReply, type VirtualActor } from '../../member/cluster/index.ts';
+import type { WireGuard } from '../../member/remote/index.ts';
 import { toApiError } from '../api/api-error.ts';
 import { parseResend } from '../api/call-headers.ts';
-import { timeoutIn } from '../api/call-timeout.ts';
+import { TIMEOUT_HEADER, timeoutIn } from '../api/call-timeout.ts';
 import { type CallPath, OK } from '../calls/call-path.ts';
 import type { Outcome } from '../telemetry/call-counts.ts';
 import type { HomeKind } from './home-kind.ts';
@@ -24,6 +25,8 @@ export interface OfferedKind {
   readonly home: HomeKind;
   /** Describes the federation entry: the kind and both clusters. See `withPassedEntry`. */
   readonly entry: string;
+  /** See `keyOf`. */
+  readonly key: string;
   readonly translation: Translation;
   /** Time limit of a call, in ms. */
   readonly timeoutMs: number;
@@ -42,6 +45,7 @@ export class FederatedActor implements VirtualActor {
   readonly #identity: string;
   readonly #self: PID;
   readonly #root: RootContext;
+  readonly #guard: WireGuard;
   /** Set while the actor in the home cluster is being located. */
   #locating: Promise<PID> | undefined;
   /** Number of messages that wait for `#locating`. */
@@ -56,6 +60,7 @@ export class FederatedActor implements VirtualActor {
     this.#identity = identity;
     this.#self = self;
     this.#root = cluster.system.root;
+    this.#guard = cluster.remote.guard;
   }
 
   mayPassivate(): boolean {
@@ -124,11 +129,12 @@ export class FederatedActor implements VirtualActor {
     });
   }
 
-  #reply(received: unknown, { method }: TranslatedRequest, sender: PID | undefined): Outcome {
+  #reply(received: unknown, { request, method }: TranslatedRequest, sender: PID | undefined): Outcome {
     if (sender === undefined) return OK;
     const { home, translation } = this.#kind;
     if (!(received instanceof EncodedMessage)) throw new ProtogateError('GRAIN_FAILED', `${home.name} replied with a framework message`);
-    const reply = translation.reply(received, method);
+    const reply = translation.reply(received, method, request.typeName);
+    this.#guard.declareTypeAt(sender.address, reply.typeName);
     this.#root.send(sender, received instanceof RefusalReply ? asRefusal(reply, this.#self) : reply);
     return translation.isError(reply) ? { code: 'GRAIN_FAILED' } : OK;
   }
@@ -187,6 +193,10 @@ export class FederatedActor implements VirtualActor {
         callId: callIdToPassOn(this.#root, headers, sender),
       });
     } catch (error) {
+      if (error instanceof ProtogateError && error.code === 'TIMEOUT' && headers?.[TIMEOUT_HEADER] === undefined)
+        error.append(
+          `; to wait longer, set ${this.#kind.key === 'host' ? 'timeout in an entry of federation' : `${this.#kind.key}.timeout`}`,
+        );
       throw isSent ? error : notApplied(error);
     }
   }

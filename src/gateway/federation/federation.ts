@@ -1,5 +1,6 @@
-import { until, within } from '../../common/waiting.ts';
+import { until } from '../../common/waiting.ts';
 import type { ClusterKind, Member } from '../../member/cluster/index.ts';
+import { deduplicationWindowMs } from '../api/call-timeout.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
 import { keyOf } from '../checks/federation.ts';
@@ -15,13 +16,6 @@ import { Translation } from './translation.ts';
 
 /** A proxy can stop soon, because it has no state. */
 const IDLE_TIMEOUT_MS = 60_000;
-/**
- * C# sends a call again after 5 s without a reply. If this process was stalled, both calls arrive at the same time. Members remove a process
- * that is stalled for longer than this time.
- */
-const DEDUPLICATION_WINDOW_MS = 10_000;
-/** How long a membership that leaves waits for the replies to forwarded calls, in ms. */
-const DRAIN_MS = 3000;
 /** How long a cluster is not joined because the home cluster of an offered kind cannot be reached yet, in ms. */
 const REACH_MS = 3000;
 
@@ -60,13 +54,6 @@ export class Federation implements KindSource {
     return withheld.length === 0 ? [] : [`does not offer ${withheld.join(', ')} because other members host it`];
   }
 
-  replyTypesIn(membership: Membership): Iterable<string> {
-    const { current } = this.#context.schemas;
-    return this.offersIn(membership).flatMap(({ home }) =>
-      home.service === undefined ? [] : [...current.typesLinkedWith(home.service.name)],
-    );
-  }
-
   /** @throws ConfigError if this process does not host a kind from now on. The next attempt joins without it */
   async checkMembers(membership: Membership, members: readonly Member[]): Promise<void> {
     const offers = this.offersIn(membership);
@@ -78,10 +65,9 @@ export class Federation implements KindSource {
     this.#watch.start();
   }
 
-  async drain(membership: Membership, stopping: Promise<void>): Promise<void> {
-    const endMs = performance.now() + DRAIN_MS;
+  async drain(membership: Membership, stopping: Promise<void>, deadline: AbortSignal): Promise<void> {
     await stopping;
-    await within(Promise.all(this.offersIn(membership).map(({ path }) => path.table.inFlight.idle())), endMs - performance.now());
+    await Promise.all(this.offersIn(membership).map(({ path }) => path.table.inFlight.idle(deadline)));
   }
 
   close(): void {
@@ -100,8 +86,8 @@ export class Federation implements KindSource {
         callers: to.dialect,
         home: from.dialect,
         methods: () => home.service?.methods,
-        isKnownAtHome: (typeName) => from.canReceive(typeName, entry.kind),
-        isKnownToCallers: (typeName) => to.canReceive(typeName, entry.kind),
+        problemAtHome: (typeName) => from.typeProblem(typeName, home.fullName ?? entry.kind),
+        problemForCaller: (typeName, sent) => to.types.problemForCaller(typeName, entry.kind, [home.service?.name, sent]),
         check: (message) => transcoder.check(message),
         canReadErrors: () => to.cluster.remote.guard.canRead(to.dialect.grain.errorTypeName),
       });
@@ -119,6 +105,7 @@ export class Federation implements KindSource {
         path,
         logger,
         entry: description,
+        key,
         timeoutMs: entry.timeout,
         resend: entry.resend ?? true,
       };
@@ -126,7 +113,7 @@ export class Federation implements KindSource {
       const kind: ClusterKind = {
         names: name,
         idleTimeoutMs: IDLE_TIMEOUT_MS,
-        deduplicationWindowMs: DEDUPLICATION_WINDOW_MS,
+        deduplicationWindowMs: deduplicationWindowMs(entry.timeout),
         create: (init) => new FederatedActor(offered, init),
       };
       const isAvailable = () => {

@@ -17,8 +17,8 @@ import type { CallNames, Resolved } from '../api/clusters.ts';
 import type { KindCatalog } from '../clusters/kind-catalog.ts';
 import type { KindDirectory } from '../clusters/kind-directory.ts';
 import { type Membership, notJoined } from '../clusters/membership.ts';
+import type { SchemaService } from '../schemas/kind-services.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
-import type { SchemaService } from '../schemas/schemas.ts';
 
 /** Pause before the next attempt to locate an actor, in ms. */
 const RETRY_MS = 50;
@@ -43,7 +43,12 @@ export class HomeKind {
 
   /** The service that describes the kind. Undefined if there is no such service, or more than one. */
   get service(): SchemaService | undefined {
-    return this.#schemas.current.findService(this.name);
+    return this.#schemas.current.serviceOf(this.name, this.membership.name);
+  }
+
+  /** `service`, unless the kind has a name of its own. */
+  get generatedFrom(): SchemaService | undefined {
+    return this.#schemas.current.kinds.named(this.name).find((named) => named === this.service);
   }
 
   /** The name that the members of the home cluster use. Undefined if none of them hosts the kind. */

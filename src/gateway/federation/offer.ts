@@ -24,8 +24,8 @@ export interface Offer extends KindOffer {
 }
 
 /** The name with which members of another cluster call a kind. */
-export function offeredName({ kind, as }: FederationConfig, { service }: HomeKind, callers: Dialect): string {
-  return as ?? (service === undefined ? kind : callers.grain.kindNameOf(service.name));
+export function offeredName({ kind, as }: FederationConfig, { generatedFrom }: HomeKind, callers: Dialect): string {
+  return as ?? (generatedFrom === undefined ? kind : callers.grain.kindNameOf(generatedFrom.name));
 }
 
 /** Members that host the kind themselves, or that forward its calls to another cluster. */

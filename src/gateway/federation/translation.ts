@@ -1,5 +1,6 @@
 import { entriesOf } from '../../common/entries-of.ts';
 import { isRetryable, ProtogateError, toError } from '../../common/errors.ts';
+import { errorFor, type Problem, prefixed } from '../../common/problem.ts';
 import { EncodedMessage } from '../../member/actor/index.ts';
 import { argumentProblem } from '../../member/cluster/index.ts';
 import { type Dialect, GRAIN_RESPONSE, type GrainErrorInfo } from '../../member/dialects/index.ts';
@@ -19,10 +20,10 @@ export interface TranslationOptions {
   readonly home: Dialect;
   /** The methods of the kind. Undefined if no schema describes it. */
   readonly methods: () => readonly KindMethod[] | undefined;
-  /** Whether the members that host the kind can receive a message type: see `Membership.canReceive`. */
-  readonly isKnownAtHome: (typeName: string) => boolean;
-  /** Whether the callers of the kind can receive a message type. */
-  readonly isKnownToCallers: (typeName: string) => boolean;
+  /** See `PeerTypes.problemForHosts`. */
+  readonly problemAtHome: (typeName: string) => Problem | undefined;
+  /** See `PeerTypes.problemForCaller`. @param sent the type of the request */
+  readonly problemForCaller: (typeName: string, sent: string | undefined) => Problem | undefined;
   /** Checks a message against its schema. @throws BAD_REQUEST */
   readonly check: (message: EncodedMessage) => void;
   /** Whether the callers can read the error reply of a grain. Kotlin programs can have this type, but usually do not. */
@@ -52,7 +53,7 @@ export class Translation {
    * and no schema describes the method
    */
   request(request: EncodedMessage): TranslatedRequest {
-    const { kind, callers, home, isKnownAtHome } = this.#options;
+    const { kind, callers, home, problemAtHome } = this.#options;
     const problem = whyNotProtobuf(request);
     if (problem !== undefined)
       throw new ProtogateError('BAD_REQUEST', `${problem}, and cannot be sent to another cluster: define the type in a .proto file`);
@@ -62,11 +63,9 @@ export class Translation {
     const method = call && methods?.[call.methodIndex];
     if (callers === home && GRAIN_TYPE.test(request.typeName)) return { request: copyOf(request), method };
     if (call === undefined) {
-      if (isKnownAtHome(request.typeName)) return { request: this.#checked(copyOf(request), home), method: undefined };
-      throw new ProtogateError(
-        'BAD_REQUEST',
-        `${kind} cannot receive ${request.typeName}, because the .proto file of the kind does not contain it: correct the type, or add it to memberships[].wire.types`,
-      );
+      const typeProblem = problemAtHome(request.typeName);
+      if (typeProblem !== undefined) throw errorFor('BAD_REQUEST', typeProblem);
+      return { request: this.#checked(copyOf(request), home), method: undefined };
     }
     const { methodIndex, data } = call;
     const typeName = call.typeName || method?.input;
@@ -81,8 +80,12 @@ export class Translation {
     return { request: this.#checked(home.grain.encodeCall(methodIndex, typeName ?? '', data), home), method };
   }
 
-  /** Returns the reply for the caller. @throws WIRE_MALFORMED; GRAIN_FAILED if callers cannot read the reply */
-  reply(reply: EncodedMessage, method: KindMethod | undefined): EncodedMessage {
+  /**
+   * Returns the reply for the caller.
+   * @param sent the type of its request
+   * @throws WIRE_MALFORMED; GRAIN_FAILED if callers cannot read the reply
+   */
+  reply(reply: EncodedMessage, method: KindMethod | undefined, sent?: string): EncodedMessage {
     const { kind, callers, home, canReadErrors } = this.#options;
     const problem = whyNotProtobuf(reply);
     if (problem !== undefined)
@@ -90,7 +93,7 @@ export class Translation {
         'GRAIN_FAILED',
         `${kind} sent a reply that callers in other clusters cannot read, because ${problem}: define the type in a .proto file`,
       );
-    if (!GRAIN_TYPE.test(reply.typeName)) return this.#readable(reply);
+    if (!GRAIN_TYPE.test(reply.typeName)) return this.#readable(reply, sent);
     const read = home.grain.readReply(reply.typeName, reply.data, method?.output);
     // Callers in the same language get errors and null unchanged. They also know the output type, if no schema does.
     if (callers === home && !('typeName' in read && method !== undefined)) return copyOf(reply);
@@ -98,26 +101,24 @@ export class Translation {
       if (canReadErrors()) return callers.grain.errorReply(withRetryable(read.error));
       throw new ProtogateError('GRAIN_FAILED', read.error.message || read.error.reason);
     }
-    if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)));
+    if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)), sent);
     if (read.typeName === GRAIN_RESPONSE)
       throw new ProtogateError(
         'GRAIN_FAILED',
         `${kind} has replied without the type of its output, and no schema describes the method: add the .proto file to \`schemas\` of the gateway`,
       );
-    return this.#readable(new EncodedMessage(read.typeName, read.data));
+    return this.#readable(new EncodedMessage(read.typeName, read.data), sent);
   }
 
-  #readable(reply: EncodedMessage): EncodedMessage {
-    const { kind, callers, isKnownToCallers } = this.#options;
-    if (isKnownToCallers(reply.typeName)) {
-      try {
-        return this.#checked(copyOf(reply), callers);
-      } catch (cause) {
-        throw new ProtogateError('GRAIN_FAILED', `${kind} replied with an invalid ${reply.typeName}: ${toError(cause).message}`, { cause });
-      }
+  #readable(reply: EncodedMessage, sent: string | undefined): EncodedMessage {
+    const { kind, callers, problemForCaller } = this.#options;
+    const problem = problemForCaller(reply.typeName, sent);
+    if (problem !== undefined) throw errorFor('GRAIN_FAILED', prefixed(`${kind} has replied, but `, problem));
+    try {
+      return this.#checked(copyOf(reply), callers);
+    } catch (cause) {
+      throw new ProtogateError('GRAIN_FAILED', `${kind} replied with an invalid ${reply.typeName}: ${toError(cause).message}`, { cause });
     }
-    const reason = 'because the .proto file of the kind does not contain it, or because Kotlin cannot read it';
-    throw new ProtogateError('GRAIN_FAILED', `${kind} replied with ${reply.typeName}, which callers cannot receive, ${reason}`);
   }
 
   /** Go and Kotlin nodes close the connection if they cannot decode a message (remote.md §2.7). Then other calls are lost too. */

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { notApplied, ProtogateError, toError } from '../../common/errors.ts';
-import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
-import type { ActivationInfo, ContentType, GrainCall, GrainReply } from '../api/cluster-client.ts';
+import { deferred } from '../../common/waiting.ts';
+import { type CallHeaders, type HeaderOptions, readCallHeaders } from '../api/call-headers.ts';
+import type { ActivationInfo, GrainCall, GrainReply } from '../api/cluster-client.ts';
 import { calledIdentity, grainCall } from '../api/grain-call.ts';
 import { CallPath, failure, type IncomingCall, OK } from '../calls/call-path.ts';
 import { CallMetrics } from '../telemetry/call-metrics.ts';
@@ -52,7 +53,7 @@ export class ActorRequests {
     const { clusters, access } = this.#options;
     const isPost = request.method === 'POST';
     // The response is always JSON.
-    const headers = tryHeaders(request, 'application/json');
+    const headers = tryHeaders(request, { contentType: 'application/json' });
     const membership = headers instanceof Error ? undefined : headers.membership;
     let identity: string;
     return {
@@ -83,7 +84,7 @@ export class ActorRequests {
     const { request, response, signal } = exchange;
     const { clusters, access, turns } = this.#options;
     const { kind, method } = target;
-    const headers = tryHeaders(request);
+    const headers = tryHeaders(request, access);
     let call: GrainCall;
     return {
       read: () => ({ kind, method, membership: headers instanceof Error ? undefined : headers.membership, headers: request.headers }),
@@ -106,14 +107,16 @@ export class ActorRequests {
       load: () => ({ target: call, bytes: headBytes(request) + call.body.length }),
       send: (resolved) => {
         // RFC 7240 §4.1
-        const isTell = /\brespond-async\b/i.test(String(request.headers['prefer']));
-        const sendCall = () => (isTell ? (clusters.tell(call, resolved) as Promise<undefined>) : clusters.call(call, resolved));
+        const sent = /\brespond-async\b/i.test(String(request.headers['prefer'])) ? deferred() : undefined;
+        const sendCall = () =>
+          sent === undefined
+            ? clusters.call(call, resolved)
+            : (clusters.tell({ onSent: sent.resolve, ...call }, resolved) as Promise<undefined>);
         const work = this.#limits.work(exchange, () => turns.run(`http ${resolved.kind}`, call.body.length, sendCall));
-        if (!isTell) return work;
-        // The caller still gets the errors that are known before the message leaves this process.
-        const accept = () => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' });
-        return Promise.race([work, nextTurn()])
-          .then(accept)
+        if (sent === undefined) return work;
+        // The caller gets all errors that are known before the message leaves this process. A refusal of the wire takes one turn.
+        return Promise.race([work, sent.promise.then(() => nextTurn())])
+          .then(() => sendJson(response, 202, {}, { 'preference-applied': 'respond-async' }))
           .then(() => work);
       },
       reply: (reply) => {
@@ -138,9 +141,9 @@ async function run<Result>(path: CallPath, { request, signal }: Exchange, steps:
 }
 
 /** Returns the error of invalid headers instead of throwing it, so that the metrics count it for the kind in the path. */
-function tryHeaders(request: IncomingMessage, contentType?: ContentType): CallHeaders | Error {
+function tryHeaders(request: IncomingMessage, options: HeaderOptions): CallHeaders | Error {
   try {
-    return readCallHeaders(headersOf(request), contentType);
+    return readCallHeaders(headersOf(request), options);
   } catch (error) {
     return toError(error);
   }

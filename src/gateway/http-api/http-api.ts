@@ -5,6 +5,7 @@ import type { Registry } from 'prom-client';
 import { apiErrorOf, notApplied, ProtogateError, toError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { HeaderOptions } from '../api/call-headers.ts';
 import type { KindDescription } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { DeadLetters } from '../api/dead-letters.ts';
@@ -68,7 +69,7 @@ export interface HttpApiOptions extends ServerOptions {
 export type HttpTarget = { readonly kind: string; readonly method?: string; readonly resolved: Resolved } | 'the whole gateway';
 
 /** Decides which callers have access. */
-export interface HttpAccess {
+export interface HttpAccess extends Pick<HeaderOptions, 'actorHeaders'> {
   /** Whether there are any rules. */
   readonly restricts: boolean;
   /**

@@ -92,7 +92,19 @@ export class NatsApi {
     const replies = new ReplySubjects({ prefix, inboxPrefixes });
     replies.refuse([...routes.map(({ subject = '' }) => subject), ...streams.map(filterOf), ...publishedSubjects(config)]);
     replies.refuse(options.programs.map((program) => new ProgramSubject(program).pattern.text));
-    const shared = { connection, clusters, capacity, replies, queue, turns, maxPayloadBytes: limits.maxPayload, metrics, logger };
+    const { actorHeaders } = access;
+    const shared = {
+      actorHeaders,
+      connection,
+      clusters,
+      capacity,
+      replies,
+      queue,
+      turns,
+      maxPayloadBytes: limits.maxPayload,
+      metrics,
+      logger,
+    };
     const grains = new RequestBridge({
       ...shared,
       subject: `${prefix}.>`,

@@ -57,9 +57,9 @@ export class NatsCall implements IncomingCall<GrainReply | undefined> {
   }
 
   read(): AnyCall {
-    const { callOf, contentType, maxPayloadBytes } = this.#context;
+    const { callOf, maxPayloadBytes } = this.#context;
     const message = this.#message as Message;
-    if (message.headers) this.#headers = readMessageHeaders(message.headers, contentType);
+    if (message.headers) this.#headers = readMessageHeaders(message.headers, this.#context);
     const { data, headerBytes = 0 } = message;
     const bytes = Math.max(data.length, headerBytes);
     if (bytes > maxPayloadBytes) {

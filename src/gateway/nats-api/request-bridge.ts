@@ -2,8 +2,8 @@ import { apiErrorOf, notApplied, ProtogateError } from '../../common/errors.ts';
 import { limited } from '../../common/limited.ts';
 import type { Logger } from '../../common/logger.ts';
 import { unlessAborted } from '../../common/waiting.ts';
-import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
-import type { AnyCall, ContentType } from '../api/cluster-client.ts';
+import { type CallHeaders, type HeaderOptions, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
+import type { AnyCall } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import type { CallCapacity } from '../calls/call-capacity.ts';
@@ -24,7 +24,7 @@ import { ReplyHeaders } from './reply-headers.ts';
 /** Converts a message to a call. @throws ProtogateError BAD_REQUEST */
 export type CallOf = (message: Message, headers: CallHeaders) => AnyCall;
 
-export interface RequestBridgeOptions {
+export interface RequestBridgeOptions extends HeaderOptions {
   readonly connection: NatsConnection;
   readonly clusters: Pick<Clusters, 'resolve' | 'call' | 'tell'>;
   /** Subject to subscribe to. Wildcards are allowed. */
@@ -34,8 +34,6 @@ export interface RequestBridgeOptions {
   readonly replies?: Pick<ReplySubjects, 'allows'>;
   /** Whether callers get errors. Without them, a failed call ends with the timeout of the caller. @default true */
   readonly errorReplies?: boolean | undefined;
-  /** Format of all bodies. @default the `Content-Type` header */
-  readonly contentType?: ContentType | undefined;
   /** Checks the access rules. @default every call is allowed. @throws ProtogateError DENIED */
   readonly admit?: ((subject: string, call: AnyCall, resolved: Resolved) => void) | undefined;
   /** Limits the calls in flight, for all bridges together. */
@@ -160,12 +158,12 @@ export class RequestBridge {
 
   /** Whether the message would be accepted now. Returns false if the message would fail with SHED. */
   #hasRoom(message: Message): boolean {
-    const { clusters, callOf, contentType, keyOf, limit, capacity, noHeaders } = this.#context;
+    const { clusters, callOf, keyOf, limit, capacity, noHeaders } = this.#context;
     if (limit?.hasRoom === false) return false;
     // Without keys, the messages for all actors are in one queue, and one hanging actor must not block it.
     if (keyOf === undefined) return true;
     try {
-      const call = callOf(message, message.headers ? readMessageHeaders(message.headers, contentType) : noHeaders);
+      const call = callOf(message, message.headers ? readMessageHeaders(message.headers, this.#context) : noHeaders);
       return capacity.hasRoom('kind' in call ? clusters.resolve(call).kind : undefined, call);
     } catch {
       return true;

@@ -1,7 +1,7 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { CALL_HEADER, scopedCallId } from '../../member/cluster/index.ts';
-import { type CallHeaders, readCallHeaders } from '../api/call-headers.ts';
-import type { ContentType } from '../api/cluster-client.ts';
+import { isCallerHeader } from '../api/actor-headers.ts';
+import { type CallHeaders, type HeaderOptions, readCallHeaders } from '../api/call-headers.ts';
 import { checkHeaderValue, headerProblem } from './client/header-decoder.ts';
 import type { Headers, Message } from './client/message.ts';
 
@@ -10,13 +10,6 @@ export const KIND_HEADER = 'Grain-Kind';
 
 /** These headers describe the actor in the sending gateway. They say nothing about the target in this one. */
 const OF_SENDER = /^grain-(?:kind|method|membership|attempt)$/i;
-/** Gateways and NATS set these headers themselves. `Nats-Msg-Id` is the idempotency key of a message from a stream. */
-const RESERVED = /^(?:grain-|nats-(?!msg-id$)|content-type$|accept$|protogate-call$)/i;
-
-/** Whether a header of an actor message can be sent over NATS under the same name. */
-export function isCallerHeader(name: string): boolean {
-  return !RESERVED.test(name);
-}
 
 /**
  * Returns the header that names the call in a request to a program. It is valid only on this subject. So a program that passes its headers on does
@@ -36,18 +29,18 @@ export function callIdIn({ headers, subject }: Message): string | undefined {
 }
 
 /** Like `readCallHeaders`, for a NATS message. @throws ProtogateError BAD_REQUEST, also if the headers could not be decoded */
-export function readMessageHeaders(headers: Headers, fixed?: ContentType, isStream?: boolean): CallHeaders {
+export function readMessageHeaders(headers: Headers, options?: HeaderOptions, isStream?: boolean): CallHeaders {
   const problem = headerProblem(headers);
   if (problem !== undefined) throw new ProtogateError('BAD_REQUEST', problem);
-  const read = (headers.has(KIND_HEADER) ? readGatewayHeaders : readCallHeaders)(headers, fixed, isStream);
+  const read = (headers.has(KIND_HEADER) ? readGatewayHeaders : readCallHeaders)(headers, options, isStream);
   for (const name in read.passedOn) checkHeaderValue(headers, name, read.passedOn[name]);
   return read;
 }
 
-function readGatewayHeaders(headers: Headers, fixed?: ContentType, isStream?: boolean): CallHeaders {
+function readGatewayHeaders(headers: Headers, options?: HeaderOptions, isStream?: boolean): CallHeaders {
   const all = [...headers];
   const ofCall = all.filter(([name]) => !OF_SENDER.test(name));
   // The caller is a member of another cluster. Its headers have any names, and they must not change.
   const passedOn = Object.fromEntries(all.filter(([name]) => isCallerHeader(name)).map(([name, values]) => [name, values.join(', ')]));
-  return { ...readCallHeaders(ofCall, fixed, isStream), passedOn, isFromGateway: true };
+  return { ...readCallHeaders(ofCall, options, isStream), passedOn, isFromGateway: true };
 }

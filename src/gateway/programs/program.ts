@@ -1,5 +1,6 @@
 import { ByteBudget, headerBytes, heldBytes } from '../../common/byte-budget.ts';
 import { isNotApplied, ProtogateError, toError } from '../../common/errors.ts';
+import { withRemedy } from '../../common/problem.ts';
 import { EncodedMessage, type Headers } from '../../member/actor/index.ts';
 import { GrainError, RESEND_HEADER, readMethodCall } from '../../member/cluster/index.ts';
 import type { Dialect } from '../../member/dialects/index.ts';
@@ -223,7 +224,8 @@ export class Program {
   #readCall(message: EncodedMessage): { readonly method: KindMethod; readonly methodIndex: number; readonly data: Uint8Array } {
     const { config, dialect, schemas } = this.#options;
     const service = schemas.current.findService(config.kind);
-    if (service === undefined) throw new KindNotDescribed(`no schema defines the kind ${config.kind}: add its .proto file to schemas`);
+    if (service === undefined)
+      throw new KindNotDescribed(withRemedy(`no schema defines the service ${config.kind}`, 'add its .proto file to schemas'));
     const call = readMethodCall(dialect.grain, message, service);
     if (call === undefined) throw onlyCalls(config.kind);
     return { method: service.methods[call.methodIndex]!, methodIndex: call.methodIndex, data: call.data };

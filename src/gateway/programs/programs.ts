@@ -1,5 +1,6 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
 import type { ClusterKind } from '../../member/cluster/index.ts';
+import { deduplicationWindowMs } from '../api/call-timeout.ts';
 import { type DependencyStatus, dependencyStatus } from '../api/readiness.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
@@ -15,8 +16,6 @@ import { ProgramActor, type ProgramKind } from './program-actor.ts';
 
 /** Maximum memory of the states that activations keep between their calls. Other states are loaded for each call. */
 const MAX_CACHED_BYTES = 128 * 1024 ** 2;
-/** C# sends a call again after 5 s without a reply. If this process was stalled, both calls arrive at the same time. */
-const MIN_DEDUPLICATION_MS = 10_000;
 
 /** An entry of `programs` whose schema was found. */
 interface HostedProgram {
@@ -137,7 +136,7 @@ export class Programs implements KindSource {
     const kind: ClusterKind = {
       names: name,
       types: service.methods.flatMap(({ input, output }) => [input, output]),
-      deduplicationWindowMs: Math.max(MIN_DEDUPLICATION_MS, program.timeoutMs),
+      deduplicationWindowMs: deduplicationWindowMs(program.timeoutMs),
       passivatesInWindow: true,
       create: (init) => new ProgramActor(shared, init),
     };

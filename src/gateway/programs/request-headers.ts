@@ -1,9 +1,10 @@
 import { ProtogateError } from '../../common/errors.ts';
 import type { Headers as ActorHeaders } from '../../member/actor/index.ts';
 import { RESEND_HEADER } from '../../member/cluster/index.ts';
+import { isCallerHeader } from '../api/actor-headers.ts';
 import { TIMEOUT_HEADER } from '../api/call-timeout.ts';
 import type { ContentType } from '../api/cluster-client.ts';
-import { callIdHeader, isCallerHeader, KIND_HEADER } from '../nats/call-headers.ts';
+import { callIdHeader, KIND_HEADER } from '../nats/call-headers.ts';
 import { createHeaders, type Headers } from '../nats/client/message.ts';
 import { MAX_HEADER_LINES } from '../nats/index.ts';
 import { escapeToken } from '../nats/subject.ts';

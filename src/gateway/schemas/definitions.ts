@@ -19,7 +19,7 @@ export interface Definitions {
    * references are resolved by name. Each file comes after those whose types it uses.
    */
   readonly files: readonly FileDescriptorProto[];
-  /** For each service: `SchemaSource.linked` of the file that defines the service. */
+  /** For each service and each message that is not nested: `SchemaSource.linked` of its file. */
   readonly linked: ReadonlyMap<string, ReadonlySet<string>>;
   /** See `SchemaSource.doubts`. */
   readonly doubts: readonly Problem[];
@@ -59,7 +59,7 @@ export function mergeDefinitions(all: readonly SchemaSource[]): Definitions {
     const merged = source.role === 'builtIn' ? undefined : newFile(origin);
     if (merged) wanted.push(merged);
     const hasKinds = rankOf(source) === 0 && source.role !== 'imported';
-    if (hasKinds) linkServices(source, linked);
+    if (rankOf(source) === 0) link(source, linked);
     for (const list of LISTS.filter((each) => each !== 'service' || hasKinds))
       for (const definition of file[list]) {
         const name = nameIn(scope, definition.name);
@@ -79,11 +79,11 @@ export function mergeDefinitions(all: readonly SchemaSource[]): Definitions {
   return { files: usedFirst(wanted, owners), linked, doubts: sources.flatMap(({ doubts = [] }) => doubts).slice(0, MAX_DOUBTS) };
 }
 
-function linkServices({ file, linked: messages }: SchemaSource, linked: Map<string, ReadonlySet<string>>): void {
-  // The services of a file share one set: a file can have very many of them.
+function link({ file, linked: messages }: SchemaSource, linked: Map<string, ReadonlySet<string>>): void {
+  // The definitions of a file share one set: a file can have very many of them.
   const common = new Map<ReadonlySet<string>, ReadonlySet<string>>();
-  for (const service of file.service) {
-    const name = nameIn(file.package, service.name);
+  for (const definition of [...file.service, ...file.messageType]) {
+    const name = nameIn(file.package, definition.name);
     // Copies can have different imports. A peer certainly has only the imports that all copies have.
     const earlier = linked.get(name) ?? messages;
     const inAll = common.get(earlier) ?? new Set([...messages].filter((message) => earlier.has(message)));

@@ -191,7 +191,7 @@ export class LiveSchemas {
   #replace(load: () => Schemas): void {
     const { config, findConflicts } = this.#options;
     try {
-      const schemas = load().withHosted(this.#current.hosted);
+      const schemas = load().replacing(this.#current);
       this.#rejectIncompatible(schemas);
       rejectEmptied(this.#current, schemas);
       rejectLostServices(this.#current, schemas);

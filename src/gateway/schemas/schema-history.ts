@@ -10,7 +10,6 @@ import {
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { heldBytes } from '../../common/byte-budget.ts';
 import { excerpt } from '../../common/excerpt.ts';
-import { shortNameOf } from './schema-source.ts';
 import type { Schemas } from './schemas.ts';
 
 /** A method, a field or an enum value. Members use its number, callers use its name. */
@@ -83,8 +82,7 @@ export class SchemaHistory {
 
 /** The names of kinds that `before` describes and `after` does not: the service is missing, or its short name has become ambiguous. */
 export function lostKinds(before: Schemas, after: Schemas): readonly string[] {
-  const names = new Set(before.services.flatMap(({ name }) => [name, shortNameOf(name)]));
-  return [...names].filter((name) => before.findService(name) !== undefined && after.findService(name) === undefined);
+  return [...before.kinds.kinds].filter((kind) => before.serviceOf(kind, undefined) && !after.serviceOf(kind, undefined));
 }
 
 function* compare(known: Outline, { typeName, itemsAre, items, reserved }: Outline): Iterable<string> {
@@ -137,13 +135,12 @@ function outlinesOf(schemas: Schemas, withShortNames: boolean): ReadonlyMap<stri
     if (type.kind === 'extension') extensions.push(type);
     // The built-in types cannot change.
     else if (type.file.proto.package === 'google.protobuf') continue;
-    else if (type.kind !== 'service') outlines.set(`${type.kind} ${type.typeName}`, outlineOf(type));
-    else {
-      const outline = outlineOf(type);
-      // Go members know a kind by its short name. So a service of another package can take its place.
-      for (const name of withShortNames ? [type.typeName, shortNameOf(type.typeName)] : [type.typeName])
-        if (name === type.typeName || schemas.findService(name)?.name === type.typeName) outlines.set(`kind ${name}`, outline);
-    }
+    else outlines.set(`${type.kind === 'service' ? 'kind' : type.kind} ${type.typeName}`, outlineOf(type));
+  }
+  // Go members know a kind by its short name. So a service of another package can take its place.
+  for (const kind of withShortNames ? schemas.kinds.kinds : []) {
+    const outline = outlines.get(`kind ${schemas.serviceOf(kind, undefined)?.name ?? ''}`);
+    if (outline !== undefined) outlines.set(`kind ${kind}`, outline);
   }
   for (const extension of extensions) {
     const item = { ...fieldOf(extension), name: extension.jsonName, isExtension: true };

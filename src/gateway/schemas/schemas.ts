@@ -14,21 +14,13 @@ import type { KindMethod } from '../api/cluster-client.ts';
 import { WELL_KNOWN_FILES } from './built-in-files.ts';
 import { type Definitions, mergeDefinitions } from './definitions.ts';
 import { definitionsOf, findDifferences } from './hosted-definitions.ts';
+import { KindServices, type KindSettings, type SchemaService } from './kind-services.ts';
 import { readSchemaFiles, type SchemaBucket } from './schema-files.ts';
-import { shortNameOf } from './schema-source.ts';
-
-/** A service in the schemas. It defines the methods of the kind with the same name. */
-export interface SchemaService {
-  /** Full name, such as `hello.Hello`. */
-  readonly name: string;
-  /** In the order of the file. The position of a method is its index on the wire. */
-  readonly methods: readonly KindMethod[];
-}
 
 /** A member hosts the kind, but no service in the schemas defines it, or several services do. This is not an error of the caller. */
 export class KindNotDescribed extends ProtogateError {
-  constructor(message: string) {
-    super('BAD_REQUEST', message);
+  constructor({ message, summary = message, remedy }: Problem) {
+    super('BAD_REQUEST', summary, { remedy });
   }
 }
 
@@ -47,8 +39,8 @@ export class Schemas {
   readonly ignored: readonly Problem[];
   /** Describes the type names in the files of the users that can have two meanings. */
   readonly doubts: readonly Problem[];
-  /** Full or short name of a kind → the services that can define it. */
-  readonly #servicesByKind = new Map<string, readonly SchemaService[]>();
+  readonly kinds: KindServices;
+  readonly #settings: KindSettings;
   readonly #linked: Definitions['linked'];
 
   private constructor(
@@ -56,6 +48,7 @@ export class Schemas {
     files: ReadonlySet<string>,
     { linked, doubts }: Omit<Definitions, 'files'>,
     hosted: Schemas['hosted'],
+    settings: KindSettings,
   ) {
     const services = hosted ?? [];
     const definitions = definitionsOf(services);
@@ -66,6 +59,7 @@ export class Schemas {
     this.files = files;
     this.doubts = doubts;
     this.hosted = hosted;
+    this.#settings = settings;
     this.ignored = [...differences].map(([file, names]) =>
       withRemedy(
         `${file} defines ${names.join(', ')} differently from the module in \`host\`, so the gateway ignores these definitions`,
@@ -77,16 +71,15 @@ export class Schemas {
       ...services.map((service) => [service.typeName, typesOf(service)] as const),
       ...[...linked].filter(([service]) => !ignoredNames.has(service)),
     ]);
-    this.services = [...this.registry]
+    const known = [...this.registry]
       .filter((type) => type.kind === 'service')
-      .map((service) => ({ name: service.typeName, methods: methodsOf(service) }));
-    for (const service of this.services) {
-      const short = shortNameOf(service.name);
-      this.#servicesByKind.set(short, [...(this.#servicesByKind.get(short) ?? []), service]);
-    }
-    // A full name means its own service, also if it is the short name of another one. But a Go cluster calls a hosted kind by its short name.
-    const hostedNames = new Set(services.filter(({ typeName }) => typeName.includes('.')).map(({ typeName }) => shortNameOf(typeName)));
-    for (const service of this.services) if (!hostedNames.has(service.name)) this.#servicesByKind.set(service.name, [service]);
+      .map((service) => ({
+        service: { name: service.typeName, methods: methodsOf(service) },
+        isHosted: services.includes(service),
+        hasGoPackage: Boolean(service.file.proto.options?.goPackage),
+      }));
+    this.services = known.map(({ service }) => service);
+    this.kinds = new KindServices(known, settings);
   }
 
   /**
@@ -104,7 +97,7 @@ export class Schemas {
     try {
       const set = create(FileDescriptorSetSchema, { file: [...WELL_KNOWN_FILES, ...files] });
       const registry = createFileRegistry(set);
-      return new Schemas(registry, new Set(Array.from(registry.files, ({ proto }) => proto.name)), rest, []);
+      return new Schemas(registry, new Set(Array.from(registry.files, ({ proto }) => proto.name)), rest, [], { memberships: [] });
     } catch (thrown) {
       throw new ProtogateError('CONFIG_INVALID', toError(thrown).message, { cause: thrown });
     }
@@ -114,8 +107,13 @@ export class Schemas {
    * Adds `hosted`. These definitions replace those in the files of the users: the actors in this process use them, and with another order of
    * the methods, a call would reach the wrong method.
    */
-  withHosted(hosted: Schemas['hosted']): Schemas {
-    return new Schemas(this.written, this.files, { linked: this.#linked, doubts: this.doubts }, hosted);
+  withHosted(hosted: Schemas['hosted'], settings = this.#settings): Schemas {
+    return new Schemas(this.written, this.files, { linked: this.#linked, doubts: this.doubts }, hosted, settings);
+  }
+
+  /** Adds the hosted services and the settings of other schemas. */
+  replacing(previous: Schemas): Schemas {
+    return this.withHosted(previous.hosted, previous.#settings);
   }
 
   /** Returns the message type with this full name. */
@@ -123,34 +121,27 @@ export class Schemas {
     return this.registry.getMessage(typeName);
   }
 
-  /**
-   * Returns the service that describes a kind. The kind has the full name of the service, or its short name if no other service has the
-   * same short name.
-   *
-   * @throws KindNotDescribed (BAD_REQUEST) if several services have this short name
-   */
-  serviceFor(kind: string): SchemaService | undefined {
-    const found = this.#servicesByKind.get(kind) ?? [];
-    if (found.length > 1) {
-      const names = found.map(({ name }) => name).join(' and ');
-      throw new KindNotDescribed(`kind "${kind}" is described by ${names}; write the full name`);
-    }
-    return found[0];
+  /** Returns the service that describes a kind. Undefined if none or several do. @param membership undefined if each can host the kind */
+  serviceOf(kind: string, membership: string | undefined): SchemaService | undefined {
+    return only(this.kinds.of(kind, membership));
   }
 
-  /** Like `serviceFor`, but returns undefined if several services have this short name. */
-  findService(kind: string): SchemaService | undefined {
-    const found = this.#servicesByKind.get(kind);
-    return found?.length === 1 ? found[0] : undefined;
+  /** Returns the service with this name: see `KindServices.named`. Undefined if none or several have it. */
+  findService(name: string): SchemaService | undefined {
+    return only(this.kinds.named(name));
   }
 
   /**
-   * Returns the full names of all messages in the file of the service and in its direct and indirect imports. A peer with the generated
-   * code of the service has all of them. An unknown type name ends the process of a Go node built before 2025-08 (remote.md §12).
+   * Returns the full names of all messages in the file of a service or message, and in its direct and indirect imports. A peer with its
+   * generated code has all of them. An unknown type name ends the process of a Go node built before 2025-08 (remote.md §12).
    */
-  typesLinkedWith(serviceName: string): ReadonlySet<string> {
-    return this.#linked.get(serviceName) ?? new Set();
+  typesLinkedWith(name: string): ReadonlySet<string> {
+    return this.#linked.get(name) ?? new Set();
   }
+}
+
+function only<T>(items: readonly T[]): T | undefined {
+  return items.length === 1 ? items[0] : undefined;
 }
 
 /** Adds the direct and indirect imports. */

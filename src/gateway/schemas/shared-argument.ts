@@ -1,5 +1,5 @@
 import { type Problem, withRemedy } from '../../common/problem.ts';
-import type { SchemaService } from './schemas.ts';
+import type { SchemaService } from './kind-services.ts';
 
 /**
  * Describes two methods with the same argument type. Kotlin actors receive only the argument, so they could not distinguish these methods.

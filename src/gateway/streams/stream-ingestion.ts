@@ -5,8 +5,8 @@ import type { Logger } from '../../common/logger.ts';
 import { TaskQueue } from '../../common/task-queue.ts';
 import { unlessAborted } from '../../common/waiting.ts';
 import { STREAM_HEADER, storedCallId } from '../../member/cluster/index.ts';
-import { type CallHeaders, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
-import type { AnyCall, ContentType } from '../api/cluster-client.ts';
+import { type CallHeaders, type HeaderOptions, NO_HEADERS, noHeaders } from '../api/call-headers.ts';
+import type { AnyCall } from '../api/cluster-client.ts';
 import type { Clusters, Resolved } from '../api/clusters.ts';
 import type { PartStatus } from '../api/readiness.ts';
 import { CallPath, failure, OK } from '../calls/call-path.ts';
@@ -34,15 +34,13 @@ import { ReorderWindow } from './reorder-window.ts';
 import { StreamConsumer, type StreamLease } from './stream-consumer.ts';
 import type { StreamOutages } from './stream-outages.ts';
 
-export interface StreamIngestionOptions extends DurableOptions, Pick<DeadLetterPublisherOptions, 'deadLetter'> {
+export interface StreamIngestionOptions extends DurableOptions, HeaderOptions, Pick<DeadLetterPublisherOptions, 'deadLetter'> {
   readonly connection: NatsConnection;
   readonly clusters: Pick<Clusters, 'resolve' | 'call' | 'hasConfirmed'>;
   /** Distributes messages with large bodies over turns of the event loop. */
   readonly turns: Turns;
   /** Converts a message to a call. @throws ProtogateError BAD_REQUEST */
   readonly callOf: (message: Message, headers: CallHeaders) => AnyCall;
-  /** Format of all bodies. @default the `Content-Type` header */
-  readonly contentType?: ContentType | undefined;
   /** Checks the access rules. @default every call is allowed. @throws ProtogateError DENIED */
   readonly admit?: ((subject: string, call: AnyCall, resolved: Resolved) => void) | undefined;
   readonly outages: StreamOutages;
@@ -325,8 +323,8 @@ export class StreamIngestion {
 
   /** @param timestampNanos not needed for a dead letter, which has its id, and for a call that is not sent */
   #parseCall(message: Message, sequence: number, timestampNanos = 0): AnyCall {
-    const { clusters, callOf, contentType, admit, stream, durable } = this.#options;
-    const headers = message.headers ? readMessageHeaders(message.headers, contentType, true) : this.#noHeaders;
+    const { clusters, callOf, admit, stream, durable } = this.#options;
+    const headers = message.headers ? readMessageHeaders(message.headers, this.#options, true) : this.#noHeaders;
     const id = messageIdOf(message.headers, stream, sequence, timestampNanos);
     checkHeaderValue(message.headers, 'Nats-Msg-Id', id);
     // A message from another gateway has headers with these names too.

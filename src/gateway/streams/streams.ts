@@ -110,6 +110,7 @@ function ingestionOf(config: StreamConfig, queue: DeadLetterQueue, opened: Opene
       metrics,
       logger,
     },
+    actorHeaders: access.actorHeaders,
     backoffMs: backoff,
     deadLetter: letters === undefined ? 'drop' : { queue, stream: letters },
     onStream: async (found) => {

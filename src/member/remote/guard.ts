@@ -84,8 +84,8 @@ export const PLAIN_PEERS: PeerTraits = {
   memberRequests: new Set(),
 };
 
-const MAX_TRUSTED_ACTORS = 16_384;
-const MAX_TRUSTED_BYTES = 16 * 1024 * 1024;
+const MAX_SET_ENTRIES = 16_384;
+const MAX_SET_BYTES = 16 * 1024 * 1024;
 const MAX_PUBLISHED_TYPES = 16_384;
 const MAX_SENDABLE_TYPES = 256;
 /**
@@ -103,12 +103,9 @@ export class WireGuard {
   readonly #traits: PeerTraits;
   readonly #limits: FrameLimits;
   readonly #declared = new Set<string>();
-  readonly #declaredForReplies = new Set<string>();
-  readonly #trustedActors = new BoundedMap<string, true>({
-    maxEntries: MAX_TRUSTED_ACTORS,
-    maxBytes: MAX_TRUSTED_BYTES,
-    sizeOf: (pid) => heldBytes(pid),
-  });
+  /** The arguments of `declareTypeAt`. */
+  readonly #declaredAt = boundedSet();
+  readonly #trustedActors = boundedSet();
   /** Declared kinds, as `address/kind`. */
   readonly #kinds = new Set<string>();
   /** Types that members have published, with their serializer: see `publishedKey`. */
@@ -128,11 +125,13 @@ export class WireGuard {
   }
 
   /**
-   * Declares that callers have these types, but other peers may not. They can then be sent only in replies to pending requests. For kinds
-   * that this node offers to Go members.
+   * Declares that the node at an address has a type that other peers may not have, for example because it waits for a reply of this type.
+   * Call it before each such message: the guard forgets old declarations.
    */
-  declareReplyTypes(typeNames: Iterable<string>): void {
-    for (const name of typeNames) this.#declaredForReplies.add(name);
+  declareTypeAt(address: string, typeName: string): void {
+    if (this.canRead(typeName)) return;
+    const key = `${address} ${typeName}`;
+    if (!this.#declaredAt.has(key)) this.#declaredAt.set(key, true);
   }
 
   /**
@@ -225,7 +224,7 @@ export class WireGuard {
         );
       }
     }
-    const isKnown = isSendable || (sender === undefined && this.#declaredForReplies.has(typeName) && isPendingRequest(target));
+    const isKnown = isSendable || this.canRead(typeName) || this.#declaredAt.has(`${target.address} ${typeName}`);
     const unknown = isKnown ? undefined : this.#unknownRefusal(typeName);
     if (unknown !== undefined) return unknown;
     for (const message of contents) {
@@ -247,9 +246,8 @@ export class WireGuard {
 
   #unknownRefusal(typeName: string): ProtogateError | undefined {
     if (this.canRead(typeName)) return undefined;
-    const missing = this.#declaredForReplies.has(typeName) ? 'declared only for replies' : 'not declared';
     return refused(
-      `Go and Kotlin peers fail on unknown types, and ${typeName} is ${missing}: add the schema of the kind to schemas, or the type to memberships[].wire.types (library: types of the Cluster)`,
+      `Go and Kotlin peers fail on unknown types, and ${typeName} is not declared: if their programs contain it, add \`wire: { types: [${typeName}] }\` to the membership (library: types of the Cluster)`,
     );
   }
 
@@ -265,6 +263,11 @@ export class WireGuard {
  */
 export function isPendingRequest({ id, requestId }: Pick<PID, 'id' | 'requestId'>): boolean {
   return requestId !== 0 || id.startsWith('future$');
+}
+
+/** For texts that peers choose. */
+function boundedSet(): BoundedMap<string, true> {
+  return new BoundedMap({ maxEntries: MAX_SET_ENTRIES, maxBytes: MAX_SET_BYTES, sizeOf: (text) => heldBytes(text) });
 }
 
 function untrustedRefusal(typeName: string, serializerId: number): ProtogateError | undefined {

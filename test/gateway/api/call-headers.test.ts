@@ -50,7 +50,10 @@ describe('headers of a call', () => {
       assert.doesNotThrow(() => read([name, value, value]));
     }
     assert.throws(() => read(['Grain-Identity', 'a'], ['Grain-Identity-Escaped', 'a']), refused(/not both/));
-    assert.equal(readCallHeaders([['Content-Type', ['a', 'b']]], 'application/msgpack').contentType, 'application/msgpack');
+    assert.equal(
+      readCallHeaders([['Content-Type', ['a', 'b']]], { contentType: 'application/msgpack' }).contentType,
+      'application/msgpack',
+    );
   });
 
   it('must not contain a misspelled name, which would be ignored', () => {

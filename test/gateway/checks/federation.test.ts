@@ -82,10 +82,14 @@ it('a kind needs a schema if Go members call C# members, and for each call from 
     const config = { routes: [], streams: [], federation, access: [], memberships: clusters } as unknown as GatewayConfig;
     return findSchemaConflicts(config, schemas).map(({ key, message }) => `${key}: ${message}`);
   };
-  const problem = ['federation[0].kind: no schema defines the kind Helo: add its .proto file to schemas; did you mean Hello?'];
-  assert.deepEqual(withoutSchema('Helo', 'dotnet', 'go'), problem);
-  assert.deepEqual(withoutSchema('Helo', 'go', 'kotlin'), problem);
-  assert.deepEqual(withoutSchema('Helo', 'kotlin', 'dotnet'), problem);
+  const problem = (from: string) => [
+    'federation[0].kind: no schema defines the kind Helo: add the .proto file of its service to schemas; ' +
+      `if its service has another name, add \`kinds: [{ kind: Helo, service: NAME }]\` to the membership ${from}; ` +
+      `if it has no generated code, add \`kinds: [{ kind: Helo, service: false }]\` to the membership ${from}; did you mean Hello?`,
+  ];
+  assert.deepEqual(withoutSchema('Helo', 'dotnet', 'go'), problem('dotnet'));
+  assert.deepEqual(withoutSchema('Helo', 'go', 'kotlin'), problem('go'));
+  assert.deepEqual(withoutSchema('Helo', 'kotlin', 'dotnet'), problem('kotlin'));
   assert.deepEqual(withoutSchema('Helo', 'go', 'dotnet'), []);
   assert.deepEqual(withoutSchema('Hello', 'dotnet', 'go'), []);
 });

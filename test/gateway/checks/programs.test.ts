@@ -41,7 +41,7 @@ describe('the section programs is rejected if', () => {
     ['the membership is unknown', [{ in: 'dotnot' }], /^programs\[0\].in unknown membership dotnot; did you mean dotnet\?/],
     ['the gateway is a client there', [{ in: 'called' }], /\.in called cannot host actors.*role is client/],
     ['Go members could end together with the gateway', [{ in: 'brief' }], /\.in memberships\[\].memberTtl of brief must be at least 10s/],
-    ['no schema defines the kind', [{ kind: 'Countr' }], /\.kind no schema defines the kind Countr.*did you mean Counter\?/],
+    ['no schema defines the kind', [{ kind: 'Countr' }], /\.kind no schema defines the service Countr.*did you mean Counter\?/],
     ['Kotlin nodes could not select a method', [{ in: 'kotlin' }], /\.kind hello.Counter: Kotlin nodes cannot distinguish/],
     ['two entries host one kind', [{}, { kind: 'hello.Counter' }], /^programs\[1\].kind programs\[0\] also hosts hello.Counter in dotnet/],
     [

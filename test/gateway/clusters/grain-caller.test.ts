@@ -40,7 +40,6 @@ const onlyK = new KindDirectory(new ClusterTopology(0n, [{ id: 'a', host: 'h', p
 function brokenCaller(): GrainCaller {
   const membership = {
     name: 'm',
-    canReceive: () => true,
     kinds: onlyK,
     cluster: { joined: true },
     dialect: { grain: {} },
@@ -229,7 +228,7 @@ it('a name keeps its meaning while the gateway joins a cluster again', async () 
 it('a call follows its kind to another cluster, but never reaches another kind than the one that was admitted', async () => {
   const reached: string[] = [];
   const memberships = [hosting('a', ['shop.Order']), hosting('b', [])].map((each) => ({
-    ...{ ...each, canReceive: () => true, dialect: dialects.go },
+    ...{ ...each, typeProblem: () => undefined, dialect: dialects.go },
     request: async (_: string, kind: string) => {
       reached.push(`${each.name} ${kind}`);
       return new EncodedMessage('google.protobuf.Empty', new Uint8Array(0));
@@ -272,7 +271,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
       pubSub: { publish: (_topic: string, _message: unknown, options: { timeoutMs: number }) => noReply(options) },
     };
     return {
-      ...{ name, cluster, dialect: { grain: {} }, canReceive: () => true, repliesFor: () => false },
+      ...{ name, cluster, dialect: { grain: {} }, typeProblem: () => undefined, repliesFor: () => false },
       kinds: {
         hosts: (wanted: string) => cluster.joined && wanted === kind,
         withShortName: () => [],
@@ -292,7 +291,7 @@ it('waits until this process is a member, and counts the time of the wait', asyn
   const transcoder = { toProtobuf: () => new Uint8Array(0) } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 5000, maxTimeout: 5000 } as LimitsConfig;
   const memberships = [dotnet, java] as unknown as Membership[];
-  const schemas = { current: { findService: () => undefined } } as unknown as LiveSchemas;
+  const schemas = schemasWith([]);
   const caller = callerOf(memberships, schemas, transcoder, limits);
   const form = 'application/json';
   const call = (target: object, timeoutMs = 5000) =>
@@ -327,7 +326,7 @@ it('says that an actor is busy or hung only if it had the default time', async (
   };
   const membership = {
     name: 'm',
-    canReceive: () => true,
+    typeProblem: () => undefined,
     repliesFor: () => true,
     kinds: onlyK,
     dialect: { grain: {} },
@@ -366,7 +365,7 @@ it('converts each large reply in a separate turn of the event loop', async () =>
   const cluster = { joined: true, request: async () => new EncodedMessage('k.Out', data) };
   const membership = {
     name: 'm',
-    canReceive: () => true,
+    typeProblem: () => undefined,
     kinds: onlyK,
     dialect: { grain },
     cluster,
@@ -397,7 +396,7 @@ it('refuses large replies when too many bytes wait for their conversion', async 
   const data = new Uint8Array(4 * 1024 ** 2);
   const cluster = { joined: true, request: async () => new EncodedMessage('k.Out', data) };
   const dialect = { grain: { readReply: () => ({ typeName: 'k.Out', data }) } };
-  const membership = { name: 'm', canReceive: () => true, kinds: onlyK, dialect, cluster } as unknown as Membership;
+  const membership = { name: 'm', typeProblem: () => undefined, kinds: onlyK, dialect, cluster } as unknown as Membership;
   const transcoder = { toProtobuf: () => data, fromProtobuf: () => data } as unknown as Transcoder;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
   const schemas = { current: {} } as unknown as LiveSchemas;
@@ -418,7 +417,7 @@ it('returns a .NET record as JSON, and ignores its format if the caller ignores 
   const record = new EncodedMessage('Shop.Receipt, Shop', Buffer.from('{"Id":7}'), 1);
   const membership = {
     name: 'm',
-    canReceive: () => true,
+    typeProblem: () => undefined,
     kinds: onlyK,
 
     dialect: dialects.csharp,
@@ -453,7 +452,7 @@ it('a method call without a reply subject fails with every error of the actor, b
     return new EncodedMessage('Shop.Receipt, Shop', Buffer.from('{"Id":7}'), 1);
   };
   const membership = {
-    ...{ name: 'm', canReceive: () => true, kinds: onlyK },
+    ...{ name: 'm', typeProblem: () => undefined, kinds: onlyK },
     ...{ dialect: dialects.csharp, cluster: { joined: true, request } },
   } as unknown as Membership;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
@@ -486,7 +485,7 @@ it('callers get the reason of an error, and whether they can call again', async 
   for (const dialect of [dialects.csharp, dialects.go]) {
     const { grain } = dialect;
     const request = async (reason: string) => grain.errorReply({ reason, message: 'no tea left', metadata: {} });
-    const membership = { name: 'm', canReceive: () => true, kinds: onlyK, dialect, cluster: { joined: true, request } };
+    const membership = { name: 'm', typeProblem: () => undefined, kinds: onlyK, dialect, cluster: { joined: true, request } };
     const schemas = { current: Schemas.load([]) };
     const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
     const memberships = [membership as unknown as Membership];
@@ -516,7 +515,7 @@ it('accepts a number for text if a route has built the body', async () => {
   const root = { requestAsync: (_: unknown, message: EncodedMessage) => reply(message) };
   const request = (_: string, __: string, message: EncodedMessage) => reply(message);
   const cluster = { joined: true, request, root };
-  const membership = { name: 'm', canReceive: () => true, kinds: onlyK, dialect: dialects.csharp, cluster } as unknown as Membership;
+  const membership = { name: 'm', typeProblem: () => undefined, kinds: onlyK, dialect: dialects.csharp, cluster } as unknown as Membership;
   const limits = { maxPayload: 1000, requestTimeout: 1000, maxTimeout: 60_000 } as LimitsConfig;
   const clusters = callerOf([membership], schemas, new Transcoder(schemas), limits);
   const form = 'application/json';
@@ -545,7 +544,7 @@ it('does not keep the body in memory while it waits for the reply', async () => 
   const cluster = { joined: true, request: () => new Promise((resolve) => waiting.push(resolve)) };
   const membership = {
     name: 'm',
-    canReceive: () => true,
+    typeProblem: () => undefined,
     kinds: onlyK,
     dialect: { grain: {} },
     cluster,
@@ -585,7 +584,7 @@ it('shortens deadlines above limits.maxTimeout for all kinds of calls', async ()
   };
   const membership = {
     name: 'm',
-    canReceive: () => true,
+    typeProblem: () => undefined,
     repliesFor: () => false,
     kinds: onlyK,
     dialect: { grain: {} },
@@ -603,7 +602,7 @@ it('shortens deadlines above limits.maxTimeout for all kinds of calls', async ()
   ]) {
     await assert.rejects(clusters.call({ ...base, ...target, timeoutMs: 3_600_000 }), { code: 'TIMEOUT', message: /limits\.maxTimeout/ });
     await assert.rejects(clusters.call({ ...base, ...target, timeoutMs: 2000 }), { code: 'TIMEOUT', message: 'no answer' });
-    await assert.rejects(clusters.call({ ...base, ...target }), { code: 'TIMEOUT', message: 'no answer' });
+    await assert.rejects(clusters.call({ ...base, ...target }), { code: 'TIMEOUT', message: /^no answer; .*limits\.requestTimeout$/ });
   }
   assert.deepEqual(deadlines, [2000, 2000, 1000, 2000, 2000, 1000, 2000, 2000, 1000]);
 });

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { EmptySchema } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { canMean } from '../../../src/gateway/clusters/kind-catalog.ts';
 import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
-import { catalogOf, hosting } from '../kinds.ts';
+import { catalogOf, hosting, schemasWith } from '../kinds.ts';
 
 const NAMES = ['Order', 'shop.Order', 'legacy.Order', 'Cart', 'shop.Cart'];
 
 function schemasOf(service: string | undefined) {
-  const findService = (name: string) =>
-    service !== undefined && `.${service}`.endsWith(`.${name}`) ? { name: service, methods: [] } : undefined;
-  return { current: { findService } } as unknown as LiveSchemas;
+  const { current } = schemasWith(service === undefined ? [] : [service]);
+  // `describe` asks for the type of an example.
+  return { current: { ...current, message: () => EmptySchema } } as unknown as LiveSchemas;
 }
 
 function attempt<T>(work: () => T): T | undefined {

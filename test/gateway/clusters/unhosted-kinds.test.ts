@@ -3,9 +3,8 @@ import { it } from 'node:test';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { UnhostedKinds } from '../../../src/gateway/clusters/unhosted-kinds.ts';
 import type { GatewayConfig } from '../../../src/gateway/config/index.ts';
-import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { csharp, go } from '../../../src/member/dialects/index.ts';
-import { catalogOf, hosting } from '../kinds.ts';
+import { catalogOf, hosting, schemasWith } from '../kinds.ts';
 
 /** By default, the members of `dotnet` host shop.Order. Those of `go` host Stock. The schemas define shop.Bill. */
 function unhosted(part: object, { joined = true, incomplete = false, dotnet = ['shop.Order'] } = {}): readonly string[] {
@@ -13,8 +12,7 @@ function unhosted(part: object, { joined = true, incomplete = false, dotnet = ['
     { ...hosting('dotnet', dotnet), dialect: csharp },
     { ...hosting('go', ['Stock'], joined), dialect: go },
   ] as unknown as Membership[];
-  const findService = (kind: string) => (kind === 'Bill' ? { name: 'shop.Bill' } : undefined);
-  const schemas = { current: { findService }, incomplete } as unknown as LiveSchemas;
+  const schemas = { current: schemasWith(['shop.Bill']).current, incomplete };
   const config = { access: [], routes: [], streams: [], federation: [], ...part } as unknown as GatewayConfig;
   const kinds = new UnhostedKinds(config, catalogOf(memberships, schemas), schemas);
   const problems = memberships.filter(({ cluster }) => cluster.joined).flatMap((membership) => kinds.in(membership));
@@ -35,7 +33,7 @@ it('a kind that nobody knows is described with the most similar one', () => {
 
 it('the descriptions are computed only if the members have changed, because health checks read them often', () => {
   const membership = hosting('dotnet', ['Order']) as unknown as Membership;
-  const schemas = { current: { findService: () => undefined }, incomplete: false } as unknown as LiveSchemas;
+  const schemas = { current: schemasWith([]).current, incomplete: false };
   const config = { access: [{ kinds: ['Odrer'] }], routes: [], streams: [], federation: [] } as unknown as GatewayConfig;
   const kinds = new UnhostedKinds(config, catalogOf([membership], schemas), schemas);
   const first = kinds.in(membership);

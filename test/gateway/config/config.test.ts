@@ -98,6 +98,7 @@ describe('a configuration', () => {
       schemas: [],
       unknownFields: 'reject',
       fieldNames: 'exact',
+      headers: [],
       routes: [],
       streams: [],
       federation: [],

@@ -39,7 +39,7 @@ it('the headers of forwarded calls count towards limits.inFlightBytes', () => {
   const actor = new FederatedActor(kind, {
     identity: 'a',
     self: { id: 'a' },
-    cluster: { system: systemWith(() => {}) },
+    cluster: { remote: { guard: { declareTypeAt() {} } }, system: systemWith(() => {}) },
   } as unknown as ClusterInit);
   const message = new EncodedMessage('Increment', new Uint8Array(1));
   for (let i = 0; i < 20; i++) actor.receive({ message, sender: {} as PID, headers: { 'X-A': 'x'.repeat(1000) } } as unknown as Context);
@@ -76,7 +76,10 @@ it('messages that arrive while the actor is being located do not overtake earlie
     logger: { warn() {} },
   } as unknown as OfferedKind;
   const system = systemWith((_, { typeName }) => void received.push(typeName));
-  const actor = new FederatedActor(kind, { identity: 'a', cluster: { system } } as unknown as ClusterInit);
+  const actor = new FederatedActor(kind, {
+    identity: 'a',
+    cluster: { system, remote: { guard: { declareTypeAt() {} } } },
+  } as unknown as ClusterInit);
   const send = (name: string) =>
     actor.receive({ message: new EncodedMessage(name, new Uint8Array()), sender: {} as PID } as unknown as Context);
   const names = Array.from({ length: 20 }, (_, i) => `${i}`);

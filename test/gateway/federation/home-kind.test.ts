@@ -3,11 +3,10 @@ import { it } from 'node:test';
 import { KindDirectory } from '../../../src/gateway/clusters/kind-directory.ts';
 import type { Membership } from '../../../src/gateway/clusters/membership.ts';
 import { HomeKind } from '../../../src/gateway/federation/home-kind.ts';
-import type { LiveSchemas } from '../../../src/gateway/schemas/live-schemas.ts';
 import { PID } from '../../../src/member/actor/index.ts';
 import { ClusterTopology } from '../../../src/member/cluster/index.ts';
 import { csharp, type Dialect, go } from '../../../src/member/dialects/index.ts';
-import { catalogOf } from '../kinds.ts';
+import { catalogOf, schemasWith } from '../kinds.ts';
 
 interface Home {
   readonly dialect?: Dialect;
@@ -33,7 +32,7 @@ function homeKind(name: string, { dialect = csharp, service, kinds }: Home): Hom
       membership.cluster.joined = true;
     },
   };
-  const schemas = { current: { findService: () => service && { name: service } } } as unknown as LiveSchemas;
+  const schemas = schemasWith(service === undefined ? [] : [service]);
   return new HomeKind(name, membership as unknown as Membership, catalogOf([membership], schemas), schemas);
 }
 

@@ -13,10 +13,10 @@ const data = Buffer.from([0x0a, 1, 0x61]);
 const none = new Uint8Array(0);
 
 function translation(callers: Dialect, home: Dialect, described = true): Translation {
-  const isKnown = (typeName: string) => typeName.startsWith('shop.') || typeName === 'google.protobuf.Empty';
+  const problem = (typeName: string) => (/^shop\.|^google\.protobuf\.Empty$/.test(typeName) ? undefined : { message: `no ${typeName}` });
   return new Translation({
     ...{ kind: 'Order', callers, home, methods: () => (described ? methods : undefined) },
-    ...{ isKnownAtHome: isKnown, isKnownToCallers: isKnown, canReadErrors: () => true },
+    ...{ problemAtHome: problem, problemForCaller: problem, canReadErrors: () => true },
     check: ({ data }) => {
       if (data.includes(0xff)) throw new ProtogateError('BAD_REQUEST', 'the body is not valid protobuf');
     },
@@ -49,8 +49,8 @@ describe('a call from Go to C#', () => {
 
 it('a type of an application is checked like any other, also if its name begins like that of a call', () => {
   const status = new EncodedMessage('cluster.GrainStatus', data);
-  assert.throws(() => translation(go, go).request(status), /cannot receive cluster.GrainStatus/);
-  assert.throws(() => translation(go, go).reply(status, undefined), /callers cannot receive/);
+  assert.throws(() => translation(go, go).request(status), /no cluster.GrainStatus/);
+  assert.throws(() => translation(go, go).reply(status, undefined), /has replied, but no cluster.GrainStatus/);
 });
 
 describe('a message that Go cannot decode', () => {
@@ -113,8 +113,8 @@ describe('a message that is not a call', () => {
       request: () => translation(csharp, go).request(foreign),
       reply: () => translation(go, csharp).reply(foreign, undefined),
     };
-    assert.throws(request, { code: 'BAD_REQUEST', message: /^Order cannot receive billing\.Invoice/ });
-    assert.throws(reply, { code: 'GRAIN_FAILED', message: /^Order replied with billing\.Invoice/ });
+    assert.throws(request, { code: 'BAD_REQUEST', message: /^no billing\.Invoice/ });
+    assert.throws(reply, { code: 'GRAIN_FAILED', message: /^Order has replied, but no billing\.Invoice/ });
   });
 
   it('does not keep the received frame in memory', () => {

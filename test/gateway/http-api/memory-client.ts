@@ -58,6 +58,7 @@ export class MemoryClient implements Clusters {
   }
 
   async tell(call: GrainCall): Promise<void> {
+    call.onSent?.();
     await this.call(call);
   }
 

@@ -94,12 +94,12 @@ describe('changed schemas', () => {
       writeFileSync(file, text);
       await eventually(() => live.counts.refused === index + 1, PATIENT);
       assert.match(live.status().detail, problems[index]!);
-      assert.ok(live.current.serviceFor('Bills'));
+      assert.ok(live.current.findService('Bills'));
     }
     writeFileSync(file, bills.replace('service Bills', 'service Invoices'));
-    await eventually(() => live.current.serviceFor('Invoices') !== undefined, PATIENT);
+    await eventually(() => live.current.findService('Invoices') !== undefined, PATIENT);
     await rm(file);
-    await eventually(() => live.current.serviceFor('Invoices') === undefined, PATIENT);
+    await eventually(() => live.current.findService('Invoices') === undefined, PATIENT);
   });
 
   it('without a descriptor set are loaded, although another folder has a set with the same names', async () => {
@@ -110,10 +110,10 @@ describe('changed schemas', () => {
       const file = create(FileDescriptorProtoSchema, { name: 'api.proto', ...scope });
       writeFileSync(join(folder, team, 'api.binpb'), toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: [file] })));
     }
-    await eventually(() => live.current.serviceFor('a.S') !== undefined, PATIENT);
+    await eventually(() => live.current.findService('a.S') !== undefined, PATIENT);
     await rm(join(folder, 'a'), { recursive: true });
     await eventually(() => live.counts.taken + live.counts.refused === 2, PATIENT);
-    assert.deepEqual([live.current.serviceFor('a.S'), live.current.serviceFor('b.S')?.name], [undefined, 'b.S']);
+    assert.deepEqual([live.current.findService('a.S'), live.current.findService('b.S')?.name], [undefined, 'b.S']);
   });
 
   it('are not loaded while they still change', () => {
@@ -148,7 +148,7 @@ describe('changed schemas', () => {
       const isIgnored = /counter\.proto defines hello\.Counter differently/;
       assert.match(hosting.current.ignored.map(({ message }) => message).join(), isIgnored);
       assert.ok(logger.lines.some(({ level, message }) => level === 'warn' && isIgnored.test(message)));
-      assert.equal(hosting.current.serviceFor('Counter')?.methods[0]?.name, 'Increment');
+      assert.equal(hosting.current.findService('Counter')?.methods[0]?.name, 'Increment');
       // The user removes the service as the log says.
       writeFileSync(file, old.slice(0, old.indexOf('service')));
       await eventually(() => hosting.counts.taken === 2, PATIENT);
@@ -164,7 +164,7 @@ describe('changed schemas', () => {
       () => logger.lines.some(({ message }) => /routes\[0\]\.kind would not work: no schema defines the kind Orders/.test(message)),
       PATIENT,
     );
-    assert.ok(live.current.serviceFor('Orders'));
+    assert.ok(live.current.findService('Orders'));
   });
 
   describe('in a bucket', () => {

@@ -8,8 +8,10 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { Counter, Hello } from '../../../demo/gen/hello_pb.ts';
 import { ProtogateError } from '../../../src/common/errors.ts';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
+import { findKindProblem } from '../../../src/gateway/schemas/kind-problem.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { OrderDesk } from '../../codegen/gen/shop/order_pb.ts';
+import { timeOf } from '../../cost.ts';
 import { ODD_PROTOS } from './odd-protos.ts';
 import { ALL_FILES, builtByBuf, MONEY_PROTO, SHOP_FILES, SHOP_PROTO, withFolder } from './shop.ts';
 
@@ -138,20 +140,20 @@ describe('schemas', () => {
     const schemas = load({
       'a.proto': 'syntax="proto3"; package a; message M {} service Hello { rpc Two(M) returns (M); rpc One(M) returns (M); }',
     });
-    assert.equal(schemas.serviceFor('Hello'), schemas.serviceFor('a.Hello'));
-    assert.deepEqual(schemas.serviceFor('Hello')?.methods, [
+    assert.equal(schemas.findService('Hello'), schemas.findService('a.Hello'));
+    assert.deepEqual(schemas.findService('Hello')?.methods, [
       { name: 'Two', index: 0, input: 'a.M', output: 'a.M' },
       { name: 'One', index: 1, input: 'a.M', output: 'a.M' },
     ]);
-    assert.equal(schemas.serviceFor('ello'), undefined);
-    assert.equal(schemas.serviceFor('M'), undefined);
+    assert.equal(schemas.findService('ello'), undefined);
+    assert.equal(schemas.findService('M'), undefined);
   });
 
   it('reports both services if a short name is ambiguous', () => {
     const service = (name: string): string => `syntax="proto3"; package ${name}; message M {} service Hello { rpc Do(M) returns (M); }`;
     const schemas = load({ 'a.proto': service('a'), 'b.proto': service('b') });
-    assert.equal(schemas.serviceFor('b.Hello')?.name, 'b.Hello');
-    assert.throws(() => schemas.serviceFor('Hello'), { code: 'BAD_REQUEST', message: /a\.Hello and b\.Hello/ });
+    assert.equal(schemas.findService('b.Hello')?.name, 'b.Hello');
+    assert.match(findKindProblem('Hello', undefined, schemas)!.message, /a\.Hello or b\.Hello/);
   });
 
   it('lists the types in the file of a service and its imports', () => {
@@ -242,7 +244,12 @@ describe('schemas', () => {
 
   it('adds the services of hosted kinds and their message types', () => {
     const schemas = load({ 'x.proto': TINY }).withHosted([Counter]);
-    assert.deepEqual(schemas.serviceFor('Counter')?.methods[0], { name: 'Increment', index: 0, input: 'hello.Add', output: 'hello.Total' });
+    assert.deepEqual(schemas.findService('Counter')?.methods[0], {
+      name: 'Increment',
+      index: 0,
+      input: 'hello.Add',
+      output: 'hello.Total',
+    });
     assert.equal(schemas.message('hello.Total')?.fields[0]?.name, 'value');
     assert.deepEqual([...schemas.typesLinkedWith('hello.Counter')].sort(), ['hello.Add', 'hello.Empty', 'hello.Total']);
   });
@@ -253,7 +260,7 @@ describe('schemas', () => {
       service Counter { rpc Reset (Empty) returns (Empty); rpc Increment (Add) returns (Total); rpc Current (Empty) returns (Total); }
       service Hello { rpc Own (HelloRequest) returns (HelloRequest); }`;
     const schemas = load({ 'old.proto': old }).withHosted([Counter]);
-    const methodsOf = (kind: string) => schemas.serviceFor(kind)?.methods.map(({ name }) => name);
+    const methodsOf = (kind: string) => schemas.findService(kind)?.methods.map(({ name }) => name);
     const fieldOf = (type: string) => schemas.message(type)?.fields[0]?.name;
     assert.deepEqual(methodsOf('Counter'), ['Increment', 'Current', 'Reset']);
     assert.deepEqual([fieldOf('hello.Add'), fieldOf('hello.HelloRequest'), methodsOf('Hello')], ['delta', 'own', ['Own']]);
@@ -264,7 +271,7 @@ describe('schemas', () => {
 
   it('does not describe a hosted kind by a service without a package, although its name in a Go cluster is the same', () => {
     const schemas = load({ 'x.proto': `${TINY} service Counter { rpc Reset (Tiny) returns (Tiny); }` }).withHosted([Counter]);
-    assert.throws(() => schemas.serviceFor('Counter'), /described by (?=.*hello\.Counter)/);
+    assert.match(findKindProblem('Counter', undefined, schemas)!.message, /can be (?=.*hello\.Counter)/);
   });
 
   it('accepts the .proto files of hosted kinds, also with other comments and options', () => {
@@ -415,9 +422,7 @@ describe('schemas', () => {
     for (const i of numbers) files.set(`folder${i}/own${i}.proto`, Buffer.from(TINY));
     for (const i of numbers) files.set(`last/last${i}.proto`, Buffer.from(TINY));
     for (const i of numbers) files.set(`user/${i}.proto`, user);
-    const startedMs = performance.now();
-    Schemas.load([], { name: 'b', files });
-    const tookMs = performance.now() - startedMs;
+    const tookMs = timeOf(() => assert.doesNotThrow(() => Schemas.load([], { name: 'b', files })));
     assert.ok(tookMs < 5000, `${tookMs}`);
   });
 

@@ -141,16 +141,13 @@ for (const [name, { envelope: traits }] of Object.entries({ csharp, go })) {
       if (name === 'go') refused(envelope('cluster.gossip.GossipRequest', there('gossip')), true, /not declared/);
     });
 
-    it('allows types that only callers have in replies to pending requests, and nowhere else', {
+    it('allows a type that only one node has at its address, and nowhere else', {
       skip: name === 'csharp' && 'C# nodes accept all types',
     }, () => {
-      guard.declareReplyTypes(['hello.Offered']);
-      const sent = (id: string, requestId = 0, sender?: PID) =>
-        envelope('hello.Offered', there(id, requestId), sender === undefined ? {} : { sender });
-      // The ids of a pending request of a Go node, and of a protogate member.
-      for (const reply of [sent('future$1a'), sent('future$1', 5000)]) passes(reply, false);
-      for (const other of [sent('echo'), sent('partition-activator/Roger$1'), sent('$7'), sent('future$1a', 0, there('me'))])
-        refused(other, false, /hello\.Offered is declared only for replies: .*schemas.*wire\.types/);
+      guard.declareTypeAt(there('a').address, 'hello.Offered');
+      for (const id of ['future$1a', 'echo']) passes(envelope('hello.Offered', there(id)), false);
+      refused(envelope('hello.Offered', new PID('10.9.9.9:1', 'future$1a')), false, /`wire: { types: \[hello\.Offered\] }`/);
+      refused(envelope('hello.Other', there('future$1a')), false, /hello\.Other is not declared/);
       assert.ok(guard.contentRefusal(new EncodedMessage('hello.Offered', new Uint8Array(0))), 'any member may read a published message');
     });
   });

@@ -40,6 +40,8 @@ export interface ClusterRequestOptions {
    * @default the request is a call of its own
    */
   readonly callId?: string | undefined;
+  /** Called at each attempt, after the activation was found and the message was passed to the transport. It can still be lost. Must not throw. */
+  readonly onSent?: (() => void) | undefined;
 }
 
 /** This member has ended while an actor may have had the call. Another member can send it again with this `callId`. */
@@ -340,6 +342,8 @@ export class ClusterRequests {
     const named = callId === undefined ? headers && { ...headers } : withCallId(headers, callId, sender);
     const sent = timeoutHeader === undefined ? named : withTimeLeft(named, timeoutHeader, leftMs);
     registry.get(pid).sendUserMessage(pid, new MessageEnvelope(message, sender, sent));
+    // A message that was refused at once has no sender any more.
+    if (request.sender === sender) options.onSent?.();
   }
 
   /** The id of the call, as the first actor that may have handled it knows it. */
