@@ -1,38 +1,25 @@
 // Installs what the tests and the demo need, and prints one line for each tool. Takes a second when nothing is missing.
 import { spawn, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import { hasApt, openSuite, suites } from './apt.mjs';
-import { findOnPath, findTool, isExecutable, peers, peersFolder, QUICK_GO_BUILD, root, tools, toolsFolder, versionOf } from './tools.mjs';
-
-const note = (text) => console.error(`prepare: ${text}`);
+import { csharpOrigin, installCsharpPeer } from './csharp-peer.mjs';
+import { findOnPath, findTool, isExecutable, note, peers, QUICK_GO_BUILD, root, tools, toolsFolder, versionOf } from './tools.mjs';
 
 /**
  * @param options as for `install`
- * @throws Error that says what to install, when a required tool is missing
+ * @throws Error that says what to install, when a required tool is missing, or with the errors of the C# compiler
  */
 export async function prepare(options) {
   await install(options);
   for (const name of Object.keys(tools)) report(name);
   if (process.env.PROTOGATE_PEERS === 'none') return note('no peers: PROTOGATE_PEERS=none');
   for (const [name, { program, remedy }] of Object.entries(peers)) {
-    note(isExecutable(program) ? `${name} peer: ${relative(root, program)}` : `${name} peer: not found, its tests are skipped; ${remedy}`);
+    if (!isExecutable(program)) note(`${name} peer: not found, its tests are skipped; ${remedy}`);
+    else note(`${name} peer: ${relative(root, program)}${name === 'csharp' ? `, ${csharpOrigin()}` : ''}`);
   }
 }
 
@@ -83,8 +70,7 @@ export async function install({ forDemo = false, optimized = false } = {}) {
   const others = Promise.all([installNpmPackages(forDemo), hasPeers && buildGoPeers(forDemo ? ['s'] : [], optimized)]);
   const missing = Object.keys(tools).filter((name) => !findTool(name));
   if (missing.length > 0) fromPackageManager(missing);
-  if (hasPeers) findCsharpPeer();
-  await others;
+  await Promise.all([others, hasPeers && installCsharpPeer()]);
 }
 
 /**
@@ -146,47 +132,6 @@ function keepProgram(name, unpacked) {
   copyFileSync(program, copy);
   chmodSync(copy, 0o755);
   renameSync(copy, join(toolsFolder, 'bin', name));
-}
-
-/** Links the C# peer from the archive in PROTOGATE_PEERS, else the one that interop/csharp/build.sh has built. */
-function findCsharpPeer() {
-  const folder = resolve(root, process.env.PROTOGATE_PEERS ?? '../shared/peers');
-  const suffix = `-${process.platform}-${process.arch}.tar.xz`;
-  const archive =
-    existsSync(folder) &&
-    readdirSync(folder)
-      .sort()
-      .findLast((file) => file.startsWith('csharp-') && file.endsWith(suffix));
-  const built = join(root, 'interop/csharp/bin');
-  if (archive) unpackCsharpPeer(join(folder, archive));
-  else if (isExecutable(join(built, 'peer'))) linkCsharpPeer(built);
-  // Remove the peer of an earlier folder.
-  else if (process.env.PROTOGATE_PEERS) rmSync(join(peersFolder, 'csharp'), { force: true });
-}
-
-function unpackCsharpPeer(archive) {
-  const key = createHash('sha256').update(readFileSync(archive)).digest('hex').slice(0, 16);
-  const target = join(peersFolder, key);
-  if (!existsSync(target)) {
-    note(`unpacking ${archive} …`);
-    mkdirSync(peersFolder, { recursive: true });
-    const unpacking = mkdtempSync(join(peersFolder, 'unpacking-'));
-    try {
-      const { status } = spawnSync('tar', ['-xJf', archive, '-C', unpacking], { stdio: ['ignore', 'ignore', process.stderr] });
-      if (status !== 0) return note(`${archive} could not be unpacked (tar and xz are needed)`);
-      if (!existsSync(target)) renameSync(unpacking, target);
-    } finally {
-      rmSync(unpacking, { recursive: true, force: true });
-    }
-  }
-  linkCsharpPeer(join(target, 'csharp-peer'));
-}
-
-function linkCsharpPeer(folder) {
-  mkdirSync(peersFolder, { recursive: true });
-  const link = join(peersFolder, `link-${process.pid}`);
-  symlinkSync(relative(peersFolder, folder), link);
-  renameSync(link, join(peersFolder, 'csharp'));
 }
 
 async function buildGoPeers(names, optimized) {

@@ -10,6 +10,8 @@ export const root = fileURLToPath(new URL('..', import.meta.url));
 export const toolsFolder = join(root, '.tools');
 export const peersFolder = join(root, '.cache', 'peers');
 
+export const note = (text) => console.error(`prepare: ${text}`);
+
 /** `variable`: environment variable with the path of the program. `version`: arguments that print its version. */
 export const tools = {
   consul: { variable: 'PROTOGATE_CONSUL', version: ['version'] },
@@ -17,12 +19,13 @@ export const tools = {
 };
 
 /**
- * With these variables, Go builds in less than half the time: without optimization and debug data, and with fewer garbage collections. All
- * builds for the tests use the same flags, so they share the compiled standard library.
+ * With these variables, Go builds in less than half the time: without optimization, debug data and C code, and with fewer garbage
+ * collections. All builds for the tests use the same flags, so they share the compiled standard library.
  */
 export const QUICK_GO_BUILD = {
   GOFLAGS: `${process.env.GOFLAGS ?? ''} -trimpath -buildvcs=false '-gcflags=all=-N -l -dwarf=false -c=1' '-gcflags=std=-l -dwarf=false -c=1'`,
   GOGC: '400',
+  CGO_ENABLED: '0',
 };
 
 const goPeer = (name) => ({
@@ -34,7 +37,7 @@ const goPeer = (name) => ({
 export const peers = {
   csharp: {
     program: join(peersFolder, 'csharp', 'peer'),
-    remedy: `point PROTOGATE_PEERS at the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz, or run interop/csharp/build.sh`,
+    remedy: `install the .NET 10 SDK, or point PROTOGATE_PEERS at the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz`,
   },
   'go-old': goPeer('go-old'),
   'go-p': goPeer('go-p'),

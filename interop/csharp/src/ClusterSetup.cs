@@ -12,7 +12,7 @@ static class ClusterSetup
 {
     public static ClusterConfig Config(Flags flags)
     {
-        var config = ClusterConfig.Setup(flags.Text("cluster", "test"), Membership(flags), Lookup(flags));
+        var config = ClusterConfig.Setup(Name(flags), Membership(flags), Lookup(flags));
         foreach (var kind in flags.Text("kinds", "").Split(',', StringSplitOptions.RemoveEmptyEntries))
             config = config.WithClusterKind(Kind(kind, flags));
 
@@ -25,6 +25,10 @@ static class ClusterSetup
         return config;
     }
 
+    static string Name(Flags flags) => flags.Text("cluster", "test");
+
+    static Uri Consul(Flags flags) => new(flags.Text("consul", "http://127.0.0.1:8500"));
+
     static IClusterProvider Membership(Flags flags)
     {
         if (flags.Text("kubernetes") is { } api)
@@ -32,7 +36,7 @@ static class ClusterSetup
             var account = flags.Text("service-account", "/var/run/secrets/kubernetes.io/serviceaccount");
             return new KubernetesMembership(new Uri(api), account, flags.Text("pod", Environment.MachineName));
         }
-        var membership = new ConsulMembership(new Uri(flags.Text("consul", "http://127.0.0.1:8500")), flags.Text("consul-token"));
+        var membership = new ConsulMembership(Consul(flags), flags.Text("consul-token"));
         flags.Milliseconds("consul-ttl", time => membership.Ttl = time);
         flags.Milliseconds("consul-refresh", time => membership.Refresh = time);
         flags.Milliseconds("consul-deregister-critical", time => membership.DeregisterCritical = time);
@@ -44,8 +48,9 @@ static class ClusterSetup
     {
         "activator" => new PartitionActivatorLookup(),
         "identity" => new PartitionIdentityLookup(Partitions(flags)),
+        "storage" => new IdentityStorageLookup(new ConsulIdentityStorage(Consul(flags), flags.Text("consul-token"), Name(flags))),
         "single" => new SingleNodeLookup(),
-        _ => throw new ArgumentException("--lookup activator|identity|single"),
+        _ => throw new ArgumentException("--lookup activator|identity|storage|single"),
     };
 
     static PartitionConfig Partitions(Flags flags)

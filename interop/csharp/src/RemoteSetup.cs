@@ -9,7 +9,7 @@ static class RemoteSetup
     public static RemoteConfig Config(Flags flags)
     {
         var config = RemoteConfig.BindTo(flags.Text("host", "127.0.0.1"), flags.Number("port"))
-            .WithProtoMessages(Protogate.Demo.HelloReflection.Descriptor)
+            .WithProtoMessages(Protogate.Demo.HelloReflection.Descriptor, Google.Protobuf.WellKnownTypes.WrappersReflection.Descriptor)
             .WithRemoteKind("echo", Props.FromProducer(() => new EchoActor()))
             .WithRemoteKind("blackhole", Props.FromProducer(() => new BlackholeActor()));
         foreach (var (kind, props) in Grains.Kinds) config = config.WithRemoteKind(kind, props);

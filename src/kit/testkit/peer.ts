@@ -28,7 +28,7 @@ const goPeer = (name: string): PeerProgram => ({
 const programs: Record<PeerKind, PeerProgram> = {
   csharp: {
     path: '.cache/peers/csharp/peer',
-    remedy: `not found: set PROTOGATE_PEERS to the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz, or run interop/csharp/build.sh. Then run node scripts/prepare.mjs`,
+    remedy: `not found: install the .NET 10 SDK, or set PROTOGATE_PEERS to the folder with csharp-<version>-${process.platform}-${process.arch}.tar.xz. Then run node scripts/prepare.mjs`,
     errorLine: / (fail|crit): /,
   },
   'go-old': goPeer('go-old'),
