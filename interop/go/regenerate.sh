@@ -19,9 +19,10 @@ for state in old p p2 s; do
 	grains=protoc-gen-go-grain
 	[ $state != old ] || grains=protoc-gen-gograinv2
 	(cd $state && go build -o "$work/$state/" google.golang.org/protobuf/cmd/protoc-gen-go "github.com/asynkron/protoactor-go/protobuf/$grains")
-	generate $state/hello hello.proto
+	generate $state/hello . --path hello.proto
 	# The old generator cannot use a type of another file.
 	[ $state != old ] || continue
+	generate $state/hello/zoo . --path zoo.proto
 	generate $state ../../proto --path ../../proto/gateway/nats.proto
 done
 

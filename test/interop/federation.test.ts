@@ -17,8 +17,10 @@ import {
   leftOut,
   PATIENCE,
   tooFewClusters,
+  ZOO,
 } from './hybrid-system.ts';
 import { withoutLossOfGo } from './lost-in-flight.ts';
+import { checkZoo } from './zoo.ts';
 
 /** For each pair of clusters. `npm run soak` uses more. */
 const IDENTITIES = process.env['SOAK_SECONDS'] === undefined ? 100 : 1000;
@@ -193,6 +195,11 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
     }
     for (const row of table) t.diagnostic(`| ${row.join(' | ')} |`);
   });
+
+  for (const { service, home, skip } of ZOO)
+    it(`call ${service} with each form of argument and result, as generated clients do`, { skip }, async () => {
+      for (const { name, peers } of system.clusters) if (name !== home) await checkZoo(peers[0], service);
+    });
 
   it('are all still running, and list each other', async () => {
     for (const { name, peers } of system.clusters) {

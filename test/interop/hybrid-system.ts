@@ -2,6 +2,7 @@ import type { DialectName } from '../../src/index.ts';
 import { availablePeers, eventually, type GatewayProcess, type Peer } from '../../src/kit/testkit/index.ts';
 import { chooseSome } from '../chosen.ts';
 import { Rig } from '../gateway/rig.ts';
+import { ZOO_SCHEMAS, zooKindOf } from './zoo.ts';
 
 /** Hosted by every cluster. The other clusters have them under the names `<cluster>.<kind>`. */
 const KINDS = ['Hello', 'Counter', 'Failing', 'Slow'] as const;
@@ -28,6 +29,11 @@ const goLeftOut = chooseSome(1, absentPeers.length === 0 ? ['go-s', 'go-p2'] : [
 export const leftOut = (name: string) => csharpLeftOut(name) || goLeftOut(name);
 
 const available = CLUSTERS.filter(({ name, kind }) => absentPeers.every((peer) => peer.kind !== kind) && !leftOut(name));
+
+/** The first cluster of C# hosts Keeper, and the last cluster of Go hosts Feeder. */
+const zooHomes = [available.find(({ kind }) => kind === 'csharp'), available.findLast(({ kind }) => kind !== 'csharp')];
+export const ZOO = zooHomes.flatMap((home) => (home ? [{ home: home.name, ...zooKindOf(home.kind) }] : []));
+const hostedZoo = ZOO.filter(({ skip }) => !skip);
 
 export const tooFewClusters = available.length < 2 && absentPeers.map(({ kind, absent }) => `${kind}: ${absent}`).join('; ');
 
@@ -109,7 +115,8 @@ export class HybridSystem {
   static async start(): Promise<HybridSystem> {
     const rig = await Rig.start();
     const clusters = available.map(async ({ name, kind, flags }) => {
-      const start = () => rig.peer(kind, name, { kinds: KINDS, flags });
+      const kinds = [...KINDS, ...hostedZoo.filter(({ home }) => home === name).map(({ hosted }) => hosted)];
+      const start = () => rig.peer(kind, name, { kinds, flags });
       return new PeerCluster(name, await Promise.all([start(), start()]));
     });
     return new HybridSystem(rig, await Promise.all(clusters));
@@ -152,11 +159,13 @@ export class HybridSystem {
       memberships: [...this.clusters, { name: EMPTY_CLUSTER, dialect: last.dialect }].map(({ name, dialect }) =>
         this.#rig.membership(name, { dialect }),
       ),
+      schemas: [ZOO_SCHEMAS],
       nats: {},
       http: {},
       federation: [
         ...names.flatMap((from) => KINDS.map((kind) => ({ kind, from, to: names.filter((name) => name !== from), as: `${from}.${kind}` }))),
         { kind: 'Hello', from: first.name, to: [EMPTY_CLUSTER], as: 'Hello' },
+        ...hostedZoo.map(({ service, home }) => ({ kind: service, from: home, to: names.filter((name) => name !== home) })),
       ],
       // Each direction has its own topic. Otherwise the messages would loop.
       routes: [

@@ -61,5 +61,8 @@ func callGenerated(method reflect.Value, argument proto.Message, options []clust
 	if reply := proto.Message(nil); errors.As(err, &reply) {
 		return reply, nil
 	}
+	if results[0].IsNil() {
+		return nil, err
+	}
 	return results[0].Interface(), err
 }

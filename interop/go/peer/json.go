@@ -50,6 +50,9 @@ func pidJSON(p *actor.PID) any {
 
 // messageJSON converts any message to {type, json}.
 func messageJSON(m any) object {
+	if m == nil {
+		return object{"type": "null", "json": nil}
+	}
 	pm, ok := m.(proto.Message)
 	if !ok {
 		return object{"type": fmt.Sprintf("%T", m), "json": fmt.Sprintf("%v", m)}
