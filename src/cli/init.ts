@@ -14,6 +14,7 @@ import { ClusterTopology } from '../member/cluster/index.ts';
 import { type FoundCluster, findClusters, isPlainName } from '../member/providers/consul/clusters.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit, UsageError } from './exit.ts';
+import { findSchemas } from './init/find-schemas.ts';
 import { type FirstMembership, firstConfig, offersBetween } from './init/first-config.ts';
 import { replacedAddresses } from './init/replaced-addresses.ts';
 import { collect, DEFAULT_CONFIG, parseConsulUrl } from './options.ts';
@@ -22,6 +23,7 @@ import { tableFor } from './table.ts';
 interface InitOptions {
   readonly consul: string;
   readonly schemas: readonly string[];
+  readonly include: readonly string[];
   readonly out: string;
   readonly force?: true;
   readonly json?: true;
@@ -40,7 +42,13 @@ export function addInit(program: Command, context: CliContext): void {
     .command('init')
     .description('find the clusters in Consul and write a first gateway.yaml')
     .option('--consul <url>', 'Consul agent on this machine; CONSUL_HTTP_TOKEN can contain its token', 'http://127.0.0.1:8500')
-    .option('--schemas <path>', '.proto file with the services of the kinds, or a folder of them (repeatable)', collect, [])
+    .option(
+      '--schemas <path>',
+      '.proto file with the services of the kinds, or a folder of them (repeatable); default: search this folder',
+      collect,
+      [],
+    )
+    .option('-I, --include <folder>', 'folder for imports only (repeatable)', collect, [])
     .option('--out <file>', 'the new file; - prints it', DEFAULT_CONFIG)
     .option('--force', 'replace an existing file')
     .option('--json', 'print JSON')
@@ -48,12 +56,11 @@ export function addInit(program: Command, context: CliContext): void {
     .action((options: InitOptions) => init(options, context));
 }
 
-async function init({ consul, schemas: paths, out, force, json }: InitOptions, context: CliContext): Promise<void> {
+async function init({ consul, schemas: named, include, out, force, json }: InitOptions, context: CliContext): Promise<void> {
   const isReplaced = out !== '-' && existsSync(out);
   if (isReplaced && !force) throw new UsageError(`${out} exists: pass --force to replace it, or --out to write another file`);
   const url = parseConsulUrl(consul);
   const token = context.env['CONSUL_HTTP_TOKEN'];
-  const schemas = Schemas.load(paths);
   const found = await findClusters({ url, ...(token && { token }) }).catch(toError);
   const { clusters, ignored } = found instanceof Error ? { clusters: [], ignored: [] } : found;
   const replaced = isReplaced ? replacedAddresses(out, context.env) : new Map<string, string>();
@@ -65,6 +72,9 @@ async function init({ consul, schemas: paths, out, force, json }: InitOptions, c
     const listen = await ports.addressFor('csharp/my-cluster', LOOPBACK, 8090);
     memberships.push({ name: 'main', dialect: 'csharp', cluster: 'my-cluster', kinds: [], listen });
   }
+  const hosted = memberships.flatMap(({ kinds }) => kinds);
+  const { paths, notes: schemaNotes } = named.length > 0 ? { paths: named, notes: [] } : findSchemas(hosted, include);
+  const schemas = Schemas.load(paths, undefined, include);
   const http = await ports.addressFor('http', LOOPBACK, HTTP_PORT);
   const text = firstConfig({
     memberships,
@@ -73,6 +83,7 @@ async function init({ consul, schemas: paths, out, force, json }: InitOptions, c
     http,
     nats: await findNats(),
     schemaPaths: paths.map((path) => fromFile(path, out)),
+    importPaths: include.map((path) => fromFile(path, out)),
     schemas,
   });
   if (out === '-') context.stdout.write(text);
@@ -80,6 +91,7 @@ async function init({ consul, schemas: paths, out, force, json }: InitOptions, c
   else if (!(isTemplate && isReplaced)) writeFileSync(out, text, { flag: force ? 'w' : 'wx' });
   const { offered: federation } = offersBetween(memberships, schemas);
   const notes = [
+    ...schemaNotes.map((note) => printable(note)),
     ...ignored.map((name) => `Ignored the Consul service ${printable(name)}: a configuration cannot contain this name.`),
     ...(http === `${LOOPBACK}:${HTTP_PORT}` || replaced.has('http') ? [] : [`Port ${HTTP_PORT} is in use, so http.listen is ${http}.`]),
     ...federation.map(({ kind, from, to, as }) => `Members of ${to.join(' and ')} can call ${kind} of ${from}${as ? ` as ${as}` : ''}.`),

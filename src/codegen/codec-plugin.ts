@@ -4,6 +4,7 @@ import { createEcmaScriptPlugin, type GeneratedFile, type Plugin, type Printable
 import { VERSION } from '../common/version.ts';
 import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
 import { wire as values, varintSize } from '../member/wire/index.ts';
+import { withoutMarks } from './safe-names.ts';
 
 type File = Schema['files'][number];
 type Message = File['messages'][number];
@@ -109,7 +110,7 @@ function printCodec(f: GeneratedFile, file: File, message: Message): void {
   const fields = message.fields.map((field) => printable(f, file, field)).sort((a, b) => a.number - b.number);
   f.print('  copy(init) {');
   f.print('    const message: ', f.importShape(message), ' = {');
-  f.print('      $typeName: ', f.string(message.typeName), ',');
+  f.print('      $typeName: ', f.string(withoutMarks(message.typeName)), ',');
   for (const { localName } of message.oneofs) f.print('      ', localName, ': { case: undefined },');
   for (const { initial } of fields) if (initial !== undefined) f.print('      ', initial, ',');
   f.print('    };');

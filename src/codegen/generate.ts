@@ -7,6 +7,7 @@ import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
 import { typesIn } from '../gateway/schemas/type-names.ts';
 import { codecPlugin } from './codec-plugin.ts';
 import { grainPlugin, type KindNaming } from './grain-plugin.ts';
+import { markNames, renameFields, withoutMarks } from './safe-names.ts';
 import { readSources } from './sources.ts';
 
 export type ImportExtension = 'js' | 'ts' | 'none';
@@ -53,20 +54,30 @@ export function generate({
   for (const text of doubts) onDoubt?.(text);
   if (onLeftOut !== undefined) for (const file of files) if (listed.has(file.name)) streamingIn(file).forEach(onLeftOut);
   const common = `target=${target === 'js' ? 'js+dts' : 'ts'},import_extension=${importExtension},elide_plugin_version=true`;
-  const groups = groupsOf(files);
-  const run = (plugin: Plugin, parameter: string, only?: ReadonlySet<string>): readonly GeneratedSource[] =>
-    groups.flatMap(({ names, known }) => {
+  for (const file of files) renameFields(file);
+  const marked = markNames(files);
+  const run = (plugin: Plugin, parameter: string, input = marked ?? files, only?: ReadonlySet<string>): readonly GeneratedSource[] =>
+    groupsOf(input).flatMap(({ names, known }) => {
       const fileToGenerate = names.filter((name) => only?.has(name) ?? true);
       const request = create(CodeGeneratorRequestSchema, { fileToGenerate, parameter, protoFile: [...PROTOC_FILES.values(), ...known] });
       // The generators use their own copy of protobuf-es. Its types are the same except for their names.
       return plugin.run(request as unknown as Parameters<Plugin['run']>[0]).file;
     });
+  // Node.js can run TypeScript directly if it contains only erasable syntax.
+  const messagesOf = (input: readonly FileDescriptorProto[]) => run(protocGenEs, `${common},erasable_syntax=true`, input);
+  const messages = messagesOf(files);
   return [
-    // Node.js can run TypeScript directly if it contains only erasable syntax.
-    ...run(protocGenEs, `${common},erasable_syntax=true`),
+    ...(marked ? messagesOf(marked).map((source, i) => restoreNames(source, messages[i] as GeneratedSource)) : messages),
     ...run(codecPlugin, common),
-    ...run(grainPlugin, `${common},kind_names=${kindNames}`, listed),
+    ...run(grainPlugin, `${common},kind_names=${kindNames}`, undefined, listed),
   ];
+}
+
+/** Keeps the marks in identifiers. The embedded descriptor and the type names get the names of the schema. */
+function restoreNames({ name, content }: GeneratedSource, unmarked: GeneratedSource): GeneratedSource {
+  const descriptor = /(?<=^ {2}fileDesc[$\d]*\(")[^"]*/m;
+  const restored = content.replace(descriptor, descriptor.exec(unmarked.content)?.[0] ?? '');
+  return { name, content: restored.replace(/(?<= = Message[$\d]*<")[^"]*/g, withoutMarks) };
 }
 
 /** A generator finds types by their full names. If two files define one name, each file is generated alone, with only its imports. */

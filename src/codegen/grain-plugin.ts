@@ -3,6 +3,7 @@ import { VERSION } from '../common/version.ts';
 import { memberName } from '../member/cluster/index.ts';
 import { kindNamesOf } from '../member/dialects/index.ts';
 import { importCodec, unaryMethods } from './codec-plugin.ts';
+import { withoutMarks } from './safe-names.ts';
 
 /** Which names the generated kinds have: one name for C# and one for Go (`both`), or the same name in all clusters. */
 const KIND_NAMES = ['both', 'package.Service', 'Service'] as const;
@@ -56,7 +57,7 @@ function printFile(schema: Schema<Options>, file: File): void {
 }
 
 function printKind(f: GeneratedFile, service: Service, naming: KindNaming): void {
-  const { csharp, go } = kindNamesOf(service);
+  const { csharp, go } = kindNamesOf({ typeName: withoutMarks(service.typeName) });
   const names = naming === 'both' ? `{ csharp: '${csharp}', go: '${go}' } as const` : naming === 'Service' ? `'${go}'` : `'${csharp}'`;
   f.print(f.jsDoc(`The kind name of ${service.typeName} in clusters.`));
   f.print(f.export('const', `${typeNameOf(service)}Kind`), ` = ${names};`);
@@ -71,6 +72,10 @@ function printMethods(f: GeneratedFile, file: File, service: Service): void {
       `  ${method.localName}: `,
       f.import('grainMethod', 'protogate/generated'),
       '(',
+      // At run time, `Get` and `get` have one key in `method`.
+      service.methods.some(({ name }) => name.includes('$'))
+        ? [f.importSchema(service), `.methods[${service.methods.indexOf(method)}] as typeof `]
+        : '',
       f.importSchema(service),
       `.method.${method.localName}, `,
       codecs,
@@ -118,6 +123,8 @@ function printClient(f: GeneratedFile, service: Service): void {
 function printCall(f: GeneratedFile, service: Service, method: Method): void {
   const request = [f.import('MessageInitShape', '@bufbuild/protobuf', true), '<typeof ', f.importSchema(method.input, true), '>'];
   const options = f.import('ClusterRequestOptions', 'protogate', true);
+  const names = service.file.services.flatMap((each) => [each, ...each.methods.flatMap(({ input, output }) => [input, output])]);
+  const hidesPromise = names.some(({ name }) => name === 'Promise');
   const nothing = method.input.fields.length === 0 ? ' = {}' : '';
   f.print();
   f.print(f.jsDoc(method, '  '));
@@ -126,7 +133,7 @@ function printCall(f: GeneratedFile, service: Service, method: Method): void {
     request,
     `${nothing}, options?: `,
     options,
-    '): Promise<',
+    hidesPromise ? '): globalThis.Promise<' : '): Promise<',
     f.importShape(method.output),
     '> {',
   );
@@ -139,6 +146,9 @@ function methodsOf(service: Service): string {
   return `${name.charAt(0).toLowerCase()}${name.slice(1)}Methods`;
 }
 
+/** The name of the kind in Go. `night_watch` and `NightWatch` have the same one, so the later service gets `$`. */
 function typeNameOf(service: Service): string {
-  return kindNamesOf(service).go;
+  const nameOf = ({ name }: Service): string => kindNamesOf({ typeName: withoutMarks(name) }).go;
+  const earlier = service.file.services.filter((other) => nameOf(other) === nameOf(service)).indexOf(service);
+  return nameOf(service) + '$'.repeat(earlier);
 }

@@ -1,7 +1,7 @@
-import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path';
+import { isAbsolute, join, normalize, relative, resolve, sep } from 'node:path';
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { PROTOC_FILES } from '../gateway/schemas/built-in-files.ts';
-import { readSchemaFiles } from '../gateway/schemas/schema-files.ts';
+import { commonFolder, readSchemaFiles } from '../gateway/schemas/schema-files.ts';
 import { refusal, type SchemaSource } from '../gateway/schemas/schema-source.ts';
 
 /** The input of the generators. Each file has its own name, and comes after its imports. The files of protoc are left out. */
@@ -31,8 +31,7 @@ export function readSources(paths: readonly string[], includes: readonly string[
     if (folder !== undefined) nameFrom(folder, source);
   }
   if (new Set(onDisk.map(({ file }) => file.name.toLowerCase())).size < onDisk.length) {
-    let common = dirname((onDisk[0] as SchemaSource).origin);
-    while (common !== dirname(common) && !onDisk.every(({ origin }) => origin.startsWith(join(common, sep)))) common = dirname(common);
+    const common = commonFolder(onDisk.map(({ origin }) => origin));
     for (const source of onDisk) nameFrom(common, source);
   }
   // In lower case, because some file systems ignore the case.

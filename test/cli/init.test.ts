@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { parse } from 'yaml';
 import { firstConfig } from '../../src/cli/init/first-config.ts';
@@ -22,6 +22,8 @@ import { run } from './run.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'protogate-init-'));
 after(() => rmSync(folder, { recursive: true }));
+// The command searches the current folder for schemas.
+process.chdir(folder);
 const file = join(folder, 'gateway.yaml');
 const proto = join(folder, 'order.proto');
 writeFileSync(proto, 'syntax = "proto3"; package shop; message Id { string id = 1; } service Order { rpc Place(Id) returns (Id); }');
@@ -101,6 +103,25 @@ describe('protogate init', () => {
     const absent = await run(['init', '--consul', 'http://127.0.0.1:1', '--out', '-']);
     assert.match(absent.stderr, /^Consul at http:\/\/127\.0\.0\.1:1: cannot .*ECONNREFUSED.*\nThis is only a template.*--consul URL/);
     assert.equal(absent.code, 1);
+  });
+
+  it('finds the schemas of an application, and leaves out those that cannot be used', async (t) => {
+    const files = {
+      'Grains/grains.proto': 'package a; import "Messages.proto"; service A { rpc Run(Job) returns (Job); }',
+      'Messages/Messages.proto': 'package a; import "Proto.Actor/Protos.proto"; message Job { actor.PID who = 1; }',
+      'Messages/obj/Messages.proto': 'package a; message Job {}',
+      'Old/Messages.proto': 'package a; message Job {}',
+      'tests/broken.proto': 'nonsense',
+    };
+    t.after(() => rmSync('app', { recursive: true }));
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join('app', name)), { recursive: true });
+      writeFileSync(join('app', name), `syntax = "proto3"; ${text}`);
+    }
+    rmSync(file);
+    const { stdout } = await run(['init', '--consul', server.url, '--out', file]);
+    assert.match(stdout, /Left out app\/Old\/Messages\.proto: .* a\.Job is defined differently.*\nLeft out app\/tests\/broken\.proto: /);
+    assert.deepEqual(parse(await checked()).schemas, ['./app/Messages', './order.proto', './app/Grains/grains.proto']);
   });
 
   it('does not replace a configuration by a template', async () => {

@@ -27,7 +27,6 @@ const ALLOWED: Readonly<Record<string, readonly [lines: number, reason: string]>
   'src/gateway/doctor/connection.ts': [6, OF_OTHERS],
   'src/gateway/doctor/nats.ts': [1, OF_OTHERS],
   'src/gateway/hosting/host-module.ts': [1, OF_OTHERS],
-  'src/gateway/schemas/proto-descriptor.ts': [3, OF_OTHERS],
   'src/gateway/transcode/field-error.ts': [1, 'shortens a value of a body'],
   'src/member/dialects/error-reply.ts': [1, WIRE],
   'src/member/providers/kubernetes/pod-api.ts': [1, OF_OTHERS],

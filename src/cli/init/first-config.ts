@@ -26,6 +26,7 @@ export interface FirstConfig {
   readonly nats: string | undefined;
   /** Paths as in the file. */
   readonly schemaPaths: readonly string[];
+  readonly importPaths?: readonly string[];
   readonly schemas: Schemas;
 }
 
@@ -50,7 +51,7 @@ export function offersBetween(memberships: readonly FirstMembership[], schemas: 
 }
 
 /** Writes the text of a `gateway.yaml`. */
-export function firstConfig({ memberships, isTemplate, consul, http, nats, schemaPaths, schemas }: FirstConfig): string {
+export function firstConfig({ memberships, isTemplate, consul, http, nats, schemaPaths, importPaths = [], schemas }: FirstConfig): string {
   const token = consul.hasToken ? `, token: "\${CONSUL_HTTP_TOKEN}"` : '';
   const { offered, later } = offersBetween(memberships, schemas);
   return [
@@ -74,6 +75,7 @@ export function firstConfig({ memberships, isTemplate, consul, http, nats, schem
     '',
     '# The .proto files of your kinds. Calls with JSON need them',
     schemaPaths.length > 0 ? `schemas: ${flow(schemaPaths)}` : '# schemas: [./proto]',
+    ...(importPaths.length > 0 ? [`schemaImports: ${flow(importPaths)}`] : []),
     '',
     '# Kinds that the members of other clusters can call',
     `${offered.length > 0 ? '' : '# '}federation:`,

@@ -183,7 +183,7 @@ function guess(importer: ParsedFile, { name, line }: Import, files: readonly Par
   const rival = ranked.find(({ file, rank }) => String(rank) === String(best?.rank) && file.file.package !== best?.file.file.package);
   if (rival === undefined) return best?.file;
   const problem = `import "${name}" can mean ${best?.file.path} or ${rival.file.path}`;
-  throw refusal(importer.path, line, problem, 'write more of its path, or add the right folder to schemaImports (gen: --include)');
+  throw refusal(importer.path, line, problem, 'write more of its path, or add the right folder to schemaImports (gen and init: --include)');
 }
 
 /** How much a file helps an importer. A name that protoc would find counts twice. */

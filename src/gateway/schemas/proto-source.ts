@@ -72,7 +72,7 @@ export function readProtoSources(listed: readonly ProtoFile[], importFolders: re
     const unknown = missing.find(({ name }) => protoActorFiles(name.replaceAll('\\', '/')).length === 0);
     for (const reference of parsed.references) {
       if (reference.place === 'mapEntry') {
-        reference.set(nameIn(reference.scope, reference.name), FieldType.MESSAGE);
+        reference.set(nameIn(reference.scope, reference.name));
         continue;
       }
       const found = resolve(reference, parsed, { all, direct, unknown }, doubts);
@@ -155,7 +155,7 @@ function notFound(
     const remedy = parsed.content ? 'put the file into the bucket, or add' : 'add';
     return refuse(
       `, and import ${names.join(', ')} not found`,
-      `${remedy} the folder where the import begins to schemaImports (gen: --include)`,
+      `${remedy} the folder where the import begins to schemaImports (gen and init: --include)`,
     );
   }
   const home = files.findHomeOf(reference);

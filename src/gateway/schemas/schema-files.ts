@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { create, createFileRegistry } from '@bufbuild/protobuf';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
@@ -85,17 +85,31 @@ function requireFiles<T>(location: string, files: readonly T[]): readonly T[] {
  *
  * @param importFolders absolute paths of more subfolders to skip
  */
-export function listFolder(folder: string, importFolders: readonly string[] = [], seen = new Set<string>()): string[] {
+export function listFolder(
+  folder: string,
+  importFolders: readonly string[] = [],
+  maxFolders = Infinity,
+  seen = new Set<string>(),
+): string[] {
   const real = realpathSync(folder);
   if (seen.has(real)) return [];
-  seen.add(real);
+  if (seen.add(real).size > maxFolders) throw new Error(`it has more than ${maxFolders} folders`);
   const names = readdirSync(folder).filter((name) => !/^(?:\.|(?:node_modules|bin|obj)$)/.test(name));
   return names.sort().flatMap((name) => {
     const path = join(folder, name);
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory())
-      return importFolders.includes(path) || (name === 'vendor' && hasModules(path)) ? [] : listFolder(path, importFolders, seen);
+      return importFolders.includes(path) || (name === 'vendor' && hasModules(path))
+        ? []
+        : listFolder(path, importFolders, maxFolders, seen);
     return isSchema(path) && !isBuiltIn(path) ? [path] : [];
   });
+}
+
+/** The deepest folder that contains all files. @param files absolute paths, at least one */
+export function commonFolder(files: readonly string[]): string {
+  let folder = dirname(files[0] as string);
+  while (folder !== dirname(folder) && !files.every((file) => file.startsWith(folder + sep))) folder = dirname(folder);
+  return folder;
 }
 
 /** A package of the user can also be called `vendor`. The folder of Go is beside go.mod, and has entries such as `github.com`. */

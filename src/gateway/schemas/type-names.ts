@@ -32,15 +32,15 @@ export interface Reference {
   /** The field or method. */
   readonly user: { readonly name: string };
   readonly place: 'field' | 'mapEntry' | 'extendee' | 'rpc';
-  set(fullName: string, type: FieldType): void;
+  set(fullName: string, type?: FieldType): void;
 }
 
 export function referencesIn(file: FileDescriptorProto): readonly Reference[] {
   const found: Reference[] = [];
   const add = <Key extends string>(user: Reference['user'] & Record<Key, string>, key: Key, scope: string, place: Reference['place']) => {
-    const set = (fullName: string, type: FieldType): void => {
+    const set = (fullName: string, type?: FieldType): void => {
       Object.assign(user, { [key]: `.${fullName}` });
-      if (place === 'field' && 'type' in user && user.type !== FieldType.GROUP) user.type = type;
+      if (type !== undefined && place === 'field' && 'type' in user && user.type !== FieldType.GROUP) user.type = type;
     };
     if (user[key] !== '') found.push({ name: user[key], scope, user, place, set });
   };

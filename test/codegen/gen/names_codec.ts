@@ -3,8 +3,8 @@
 /* eslint-disable */
 
 import { ProtobufCodec, wire } from "protogate/generated";
-import type { Context, Grain } from "./names_pb.ts";
-import { ContextSchema, CounterClientSchema, CounterSchema, GrainClientSchema, GrainSchema, KindNamesSchema } from "./names_pb.ts";
+import type { any$, Context, Grain } from "./names_pb.ts";
+import { any$Schema, ContextSchema, CounterClientSchema, CounterSchema, GrainClientSchema, GrainSchema, KindNamesSchema, PromiseSchema } from "./names_pb.ts";
 
 /**
  * Copies and encodes Grain.
@@ -97,3 +97,41 @@ export const CounterCodec: ProtobufCodec<typeof CounterSchema> = new ProtobufCod
  * Copies and encodes CounterClient.
  */
 export const CounterClientCodec: ProtobufCodec<typeof CounterClientSchema> = new ProtobufCodec(CounterClientSchema);
+
+/**
+ * Copies and encodes any$.
+ */
+export const any$Codec: ProtobufCodec<typeof any$Schema> = new ProtobufCodec(any$Schema, {
+  copy(init) {
+    const message: any$ = {
+      $typeName: "any",
+      hasOwnProperty2: wire.string.copyOf(init.hasOwnProperty2 ?? ""),
+    };
+    return message;
+  },
+  size(message) {
+    let size = 0;
+    if (message.hasOwnProperty2 !== "") size += 1 + wire.string.size(message.hasOwnProperty2);
+    return size;
+  },
+  write(message, writer) {
+    if (message.hasOwnProperty2 !== "") wire.string.write(writer.varint(10), message.hasOwnProperty2);
+  },
+  read(message, reader, end) {
+    while (reader.position < end) {
+      const tag = reader.tag();
+      switch (tag) {
+        case 10:
+          message.hasOwnProperty2 = wire.string.read(reader);
+          break;
+        default:
+          reader.unknown(tag, message, any$Schema);
+      }
+    }
+  },
+});
+
+/**
+ * Copies and encodes Promise.
+ */
+export const PromiseCodec: ProtobufCodec<typeof PromiseSchema> = new ProtobufCodec(PromiseSchema);

@@ -3,9 +3,9 @@
 /* eslint-disable */
 
 import { grainMethod } from "protogate/generated";
-import type { Context as Context$1, ContextSchema, Counter, CounterClient, CounterClientSchema, CounterSchema, Grain as Grain$1, GrainClient, GrainClientSchema, GrainSchema, KindNames as KindNames$1, KindNamesSchema } from "./names_pb.ts";
-import { Class, Counter2, order_book2b } from "./names_pb.ts";
-import { ContextCodec, CounterClientCodec, CounterCodec, GrainClientCodec, GrainCodec, KindNamesCodec } from "./names_codec.ts";
+import type { any$, any$Schema, Context as Context$1, ContextSchema, Counter, CounterClient, CounterClientSchema, CounterSchema, Grain as Grain$1, GrainClient, GrainClientSchema, GrainSchema, KindNames as KindNames$1, KindNamesSchema, Promise, PromiseSchema } from "./names_pb.ts";
+import { Class, Counter2, order_book2b, Twins } from "./names_pb.ts";
+import { any$Codec, ContextCodec, CounterClientCodec, CounterCodec, GrainClientCodec, GrainCodec, KindNamesCodec, PromiseCodec } from "./names_codec.ts";
 import type { ClusterRequestOptions, Context, GrainAnswer, GrainClientOptions, GrainCluster, GrainMethod, KindNames } from "protogate";
 import { Grain, GrainClient as GrainClient$1 } from "protogate";
 import type { MessageInitShape } from "@bufbuild/protobuf";
@@ -98,70 +98,70 @@ export class OrderBook2BClient extends GrainClient$1 {
   /**
    * @generated from rpc order_book2b.Call
    */
-  call$(request: MessageInitShape<typeof GrainSchema>, options?: ClusterRequestOptions): Promise<Context$1> {
+  call$(request: MessageInitShape<typeof GrainSchema>, options?: ClusterRequestOptions): globalThis.Promise<Context$1> {
     return this.call(orderBook2BMethods.call, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.Identity
    */
-  identity$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): Promise<GrainClient> {
+  identity$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): globalThis.Promise<GrainClient> {
     return this.call(orderBook2BMethods.identity, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.Kind
    */
-  kind$(request: MessageInitShape<typeof GrainClientSchema> = {}, options?: ClusterRequestOptions): Promise<KindNames$1> {
+  kind$(request: MessageInitShape<typeof GrainClientSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<KindNames$1> {
     return this.call(orderBook2BMethods.kind, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.Cluster
    */
-  cluster$(request: MessageInitShape<typeof GrainClientSchema> = {}, options?: ClusterRequestOptions): Promise<Grain$1> {
+  cluster$(request: MessageInitShape<typeof GrainClientSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<Grain$1> {
     return this.call(orderBook2BMethods.cluster, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.Then
    */
-  then$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): Promise<Grain$1> {
+  then$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): globalThis.Promise<Grain$1> {
     return this.call(orderBook2BMethods.then, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.OnStarted
    */
-  onStarted$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): Promise<Grain$1> {
+  onStarted$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): globalThis.Promise<Grain$1> {
     return this.call(orderBook2BMethods.onStarted, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.MayPassivate
    */
-  mayPassivate$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): Promise<Grain$1> {
+  mayPassivate$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): globalThis.Promise<Grain$1> {
     return this.call(orderBook2BMethods.mayPassivate, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.Constructor
    */
-  constructor$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): Promise<Grain$1> {
+  constructor$(request: MessageInitShape<typeof ContextSchema>, options?: ClusterRequestOptions): globalThis.Promise<Grain$1> {
     return this.call(orderBook2BMethods.constructor$, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.delete
    */
-  delete(request: MessageInitShape<typeof CounterClientSchema> = {}, options?: ClusterRequestOptions): Promise<Counter> {
+  delete(request: MessageInitShape<typeof CounterClientSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<Counter> {
     return this.call(orderBook2BMethods.delete, request, options);
   }
 
   /**
    * @generated from rpc order_book2b.snake_case
    */
-  snake_case(request: MessageInitShape<typeof CounterClientSchema> = {}, options?: ClusterRequestOptions): Promise<Counter> {
+  snake_case(request: MessageInitShape<typeof CounterClientSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<Counter> {
     return this.call(orderBook2BMethods.snake_case, request, options);
   }
 }
@@ -200,7 +200,7 @@ export class Counter2Client extends GrainClient$1 {
   /**
    * @generated from rpc Counter2.Count
    */
-  count(request: MessageInitShape<typeof CounterSchema> = {}, options?: ClusterRequestOptions): Promise<CounterClient> {
+  count(request: MessageInitShape<typeof CounterSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<CounterClient> {
     return this.call(counter2Methods.count, request, options);
   }
 }
@@ -239,7 +239,59 @@ export class ClassClient extends GrainClient$1 {
   /**
    * @generated from rpc Class.Of
    */
-  of(request: MessageInitShape<typeof CounterSchema> = {}, options?: ClusterRequestOptions): Promise<Counter> {
+  of(request: MessageInitShape<typeof CounterSchema> = {}, options?: ClusterRequestOptions): globalThis.Promise<Counter> {
     return this.call(classMethods.of, request, options);
+  }
+}
+
+/**
+ * The kind name of Twins in clusters.
+ */
+export const TwinsKind = { csharp: 'Twins', go: 'Twins' } as const;
+
+const twinsMethods = {
+  get: grainMethod(Twins.methods[0] as typeof Twins.method.get, any$Codec, any$Codec),
+  get$2: grainMethod(Twins.methods[1] as typeof Twins.method.get$2, any$Codec, PromiseCodec),
+};
+
+/**
+ * @generated from service Twins
+ */
+export abstract class TwinsGrainBase extends Grain {
+  static override readonly service: typeof Twins = Twins;
+  static override readonly methods: { readonly [name: string]: GrainMethod } = twinsMethods;
+  static override readonly kindNames: KindNames = TwinsKind;
+
+  /**
+   * @generated from rpc Twins.Get
+   */
+  abstract get(request: any$, ctx: Context): GrainAnswer<typeof any$Schema>;
+
+  /**
+   * @generated from rpc Twins.get$2
+   */
+  abstract get$2(request: any$, ctx: Context): GrainAnswer<typeof PromiseSchema>;
+}
+
+/**
+ * @generated from service Twins
+ */
+export class TwinsClient extends GrainClient$1 {
+  static of(cluster: GrainCluster, identity: string, options?: GrainClientOptions): TwinsClient {
+    return new TwinsClient(cluster, identity, TwinsKind, options);
+  }
+
+  /**
+   * @generated from rpc Twins.Get
+   */
+  get(request: MessageInitShape<typeof any$Schema>, options?: ClusterRequestOptions): globalThis.Promise<any$> {
+    return this.call(twinsMethods.get, request, options);
+  }
+
+  /**
+   * @generated from rpc Twins.get$2
+   */
+  get$2(request: MessageInitShape<typeof any$Schema>, options?: ClusterRequestOptions): globalThis.Promise<Promise> {
+    return this.call(twinsMethods.get$2, request, options);
   }
 }

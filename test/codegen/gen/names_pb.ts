@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file names.proto.
  */
 export const file_names: GenFile = /*@__PURE__*/
-  fileDesc("CgtuYW1lcy5wcm90byIrCgVHcmFpbhITCgtjb25zdHJ1Y3RvchgBIAEoCRINCgVjbGFzcxgCIAEoCSINCgtHcmFpbkNsaWVudCIjCgdDb250ZXh0EhgKCHRvU3RyaW5nGAEgASgLMgYuR3JhaW4iCwoJS2luZE5hbWVzIgkKB0NvdW50ZXIiDwoNQ291bnRlckNsaWVudDLXAgoMb3JkZXJfYm9vazJiEhgKBENhbGwSBi5HcmFpbhoILkNvbnRleHQSIgoISWRlbnRpdHkSCC5Db250ZXh0GgwuR3JhaW5DbGllbnQSIAoES2luZBIMLkdyYWluQ2xpZW50GgouS2luZE5hbWVzEh8KB0NsdXN0ZXISDC5HcmFpbkNsaWVudBoGLkdyYWluEhgKBFRoZW4SCC5Db250ZXh0GgYuR3JhaW4SHQoJT25TdGFydGVkEgguQ29udGV4dBoGLkdyYWluEiAKDE1heVBhc3NpdmF0ZRIILkNvbnRleHQaBi5HcmFpbhIfCgtDb25zdHJ1Y3RvchIILkNvbnRleHQaBi5HcmFpbhIiCgZkZWxldGUSDi5Db3VudGVyQ2xpZW50GgguQ291bnRlchImCgpzbmFrZV9jYXNlEg4uQ291bnRlckNsaWVudBoILkNvdW50ZXIyLQoIQ291bnRlcjISIQoFQ291bnQSCC5Db3VudGVyGg4uQ291bnRlckNsaWVudDIhCgVDbGFzcxIYCgJPZhIILkNvdW50ZXIaCC5Db3VudGVyYgZwcm90bzM");
+  fileDesc("CgtuYW1lcy5wcm90byIrCgVHcmFpbhITCgtjb25zdHJ1Y3RvchgBIAEoCRINCgVjbGFzcxgCIAEoCSINCgtHcmFpbkNsaWVudCIjCgdDb250ZXh0EhgKCHRvU3RyaW5nGAEgASgLMgYuR3JhaW4iCwoJS2luZE5hbWVzIgkKB0NvdW50ZXIiDwoNQ291bnRlckNsaWVudCIxCgNhbnkSKgoSaGFzX293bl9wcm9wZXJ0eV8yGAEgASgJUg5oYXNPd25Qcm9wZXJ0eSIJCgdQcm9taXNlMtcCCgxvcmRlcl9ib29rMmISGAoEQ2FsbBIGLkdyYWluGgguQ29udGV4dBIiCghJZGVudGl0eRIILkNvbnRleHQaDC5HcmFpbkNsaWVudBIgCgRLaW5kEgwuR3JhaW5DbGllbnQaCi5LaW5kTmFtZXMSHwoHQ2x1c3RlchIMLkdyYWluQ2xpZW50GgYuR3JhaW4SGAoEVGhlbhIILkNvbnRleHQaBi5HcmFpbhIdCglPblN0YXJ0ZWQSCC5Db250ZXh0GgYuR3JhaW4SIAoMTWF5UGFzc2l2YXRlEgguQ29udGV4dBoGLkdyYWluEh8KC0NvbnN0cnVjdG9yEgguQ29udGV4dBoGLkdyYWluEiIKBmRlbGV0ZRIOLkNvdW50ZXJDbGllbnQaCC5Db3VudGVyEiYKCnNuYWtlX2Nhc2USDi5Db3VudGVyQ2xpZW50GgguQ291bnRlcjItCghDb3VudGVyMhIhCgVDb3VudBIILkNvdW50ZXIaDi5Db3VudGVyQ2xpZW50MiEKBUNsYXNzEhgKAk9mEgguQ291bnRlchoILkNvdW50ZXIyMQoFVHdpbnMSEQoDR2V0EgQuYW55GgQuYW55EhUKA2dldBIELmFueRoILlByb21pc2ViBnByb3RvMw");
 
 /**
  * Words that mean something to TypeScript, to protobuf-es or to protogate.
@@ -104,6 +104,38 @@ export type CounterClient = Message<"CounterClient"> & {
  */
 export const CounterClientSchema: GenMessage<CounterClient> = /*@__PURE__*/
   messageDesc(file_names, 5);
+
+/**
+ * test/soak/generated-names.test.ts has many more names.
+ *
+ * @generated from message any$
+ */
+export type any$ = Message<"any"> & {
+  /**
+   * @generated from field: string has_own_property_2 = 1 [json_name = "hasOwnProperty"];
+   */
+  hasOwnProperty2: string;
+};
+
+/**
+ * Describes the message any$.
+ * Use `create(any$Schema)` to create a new message.
+ */
+export const any$Schema: GenMessage<any$> = /*@__PURE__*/
+  messageDesc(file_names, 6);
+
+/**
+ * @generated from message Promise
+ */
+export type Promise = Message<"Promise"> & {
+};
+
+/**
+ * Describes the message Promise.
+ * Use `create(PromiseSchema)` to create a new message.
+ */
+export const PromiseSchema: GenMessage<Promise> = /*@__PURE__*/
+  messageDesc(file_names, 7);
 
 /**
  * @generated from service order_book2b
@@ -221,4 +253,27 @@ export const Class: GenService<{
   },
 }> = /*@__PURE__*/
   serviceDesc(file_names, 2);
+
+/**
+ * @generated from service Twins
+ */
+export const Twins: GenService<{
+  /**
+   * @generated from rpc Twins.Get
+   */
+  get: {
+    methodKind: "unary";
+    input: typeof any$Schema;
+    output: typeof any$Schema;
+  },
+  /**
+   * @generated from rpc Twins.get$2
+   */
+  get$2: {
+    methodKind: "unary";
+    input: typeof any$Schema;
+    output: typeof PromiseSchema;
+  },
+}> = /*@__PURE__*/
+  serviceDesc(file_names, 3);
 

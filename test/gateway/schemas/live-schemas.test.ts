@@ -71,6 +71,18 @@ describe('changed schemas', () => {
     assert.ok(changes >= 3);
   });
 
+  it('are loaded if they are imported from `schemaImports`', async (t) => {
+    const own = join(folder, '.own/own.proto');
+    await mkdir(join(folder, '.own'));
+    await writeFile(own, 'syntax = "proto3"; import "order.proto";');
+    const config = { schemas: [own], schemaImports: [folder], routes: [], streams: [], federation: [], access: [], memberships: [] };
+    const importing = new LiveSchemas({ ...checkedAgainst(config), logger, pollIntervalMs: 20 });
+    t.after(() => importing.close());
+    await writeFile(join(folder, 'order.proto'), WIDE);
+    await eventually(() => importing.current.message('shop.Order')?.fields.length === 2, PATIENT);
+    assert.deepEqual(importing.current.services, []);
+  });
+
   it('with an error are rejected and logged', async () => {
     writeFileSync(join(folder, 'order.proto'), 'syntax = "proto3";\nmessage {');
     await eventually(() => live.counts.refused === 1, PATIENT);

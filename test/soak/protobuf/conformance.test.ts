@@ -19,7 +19,7 @@ describe('the conformance tests of protobuf', { skip: runner.skip ?? false }, ()
     // Inside the checkout, because generated code imports packages.
     mkdirSync(inCheckout('.cache'), { recursive: true });
     folder = mkdtempSync(inCheckout('.cache/conformance-'));
-    // protobufjs cannot read the 64-bit defaults in these files, and buf cannot read the unstable edition.
+    // buf cannot read the unstable edition.
     const set = join(folder, 'messages.binpb');
     cpSync(runner.include, join(folder, 'protos'), { recursive: true, filter: (path) => !path.endsWith('unstable.proto') });
     execFileSync(inCheckout('node_modules/.bin/buf'), ['build', join(folder, 'protos'), '--output', set]);

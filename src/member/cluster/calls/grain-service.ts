@@ -39,11 +39,21 @@ type UntypedMethod = {
 }['method'];
 
 /** Member names of the base classes, and `then`, which would make a client look like a promise. */
-const RESERVED = ['call', 'cluster', 'identity', 'kind', 'mayPassivate', 'onReceive', 'onStarted', 'onStopped', 'then'] as const;
+const RESERVED = [
+  ...(['call', 'cluster', 'identity', 'kind', 'mayPassivate', 'onReceive', 'onStarted', 'onStopped', 'then'] as const),
+  ...(['__proto__', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString'] as const),
+] as const;
 type Reserved = (typeof RESERVED)[number];
 type MemberName<LocalName extends string> = LocalName extends Reserved ? `${LocalName}$` : LocalName;
 
-/** The TypeScript name of an RPC: lowerCamelCase, with `$` appended if the name is reserved. */
-export function memberName({ localName }: Pick<DescMethod, 'localName'>): string {
+/** The TypeScript name of an RPC: lowerCamelCase, with `$` appended if the name is reserved. The second of `Get` and `get` is `get$2`. */
+export function memberName({
+  name,
+  localName,
+  parent,
+}: NamedMethod & { readonly parent: { readonly methods: readonly NamedMethod[] } }): string {
+  if (parent.methods.find((method) => method.localName === localName)?.name !== name) return `${localName.replace('$', '')}$2`;
   return (RESERVED as readonly string[]).includes(localName) ? `${localName}$` : localName;
 }
+
+type NamedMethod = Pick<DescMethod, 'name' | 'localName'>;

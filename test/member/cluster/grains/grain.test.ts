@@ -9,7 +9,8 @@ import type { GrainCall } from '../../../../src/member/cluster/calls/grain-messa
 import { Cluster, type ClusterInit, type ClusterKind, defineGrain, GrainClient, GrainError } from '../../../../src/member/cluster/index.ts';
 import { type DialectName, dialects, kindNamesOf } from '../../../../src/member/dialects/index.ts';
 import { fixed } from '../../../../src/member/providers/static/index.ts';
-import { OrderBook2BClient, OrderBook2BGrainBase } from '../../../codegen/gen/names_grain.ts';
+import { OrderBook2BClient, OrderBook2BGrainBase, TwinsClient } from '../../../codegen/gen/names_grain.ts';
+import { Twins } from '../../../codegen/gen/names_pb.ts';
 import { OrderDeskClient, OrderDeskGrainBase, OrderDeskKind } from '../../../codegen/gen/shop/order_grain.ts';
 import { file_shop_order, GetRequestSchema, type Order, OrderDesk, OrderSchema } from '../../../codegen/gen/shop/order_pb.ts';
 import { until } from '../../actor/support.ts';
@@ -203,6 +204,7 @@ for (const name of ['csharp', 'go'] as const satisfies readonly DialectName[]) {
         kinds: [
           OrderDeskGrain.kind,
           Names.kind,
+          defineGrain({ service: Twins, create: () => ({ get: (request) => request, get$2() {} }) }),
           hookedKind,
           reentrantKind,
           SlowGet.kind,
@@ -545,6 +547,12 @@ for (const name of ['csharp', 'go'] as const satisfies readonly DialectName[]) {
       assert.equal((await client.get()).customer, 'by hand');
       assert.equal((await client.place({ customer: 'Ann' })).note, 'd');
       await assert.rejects(client.cancel(), { reason: 'UNIMPLEMENTED', message: /does not implement Cancel/ });
+    });
+
+    it('can have methods whose names differ only in case', async () => {
+      const twins = TwinsClient.of(cluster, 't');
+      const reply = await twins.get({ hasOwnProperty2: 'a' });
+      assert.deepEqual([reply.$typeName, reply.hasOwnProperty2, (await twins.get$2({})).$typeName], ['any', 'a', 'Promise']);
     });
 
     it('can have methods with any name', async () => {
