@@ -10,8 +10,10 @@ import { isFree } from '../common/port.ts';
 import { within } from '../common/waiting.ts';
 import { KindDirectory } from '../gateway/clusters/kind-directory.ts';
 import { Schemas } from '../gateway/schemas/schemas.ts';
-import { ClusterTopology } from '../member/cluster/index.ts';
+import { addressOf, ClusterTopology } from '../member/cluster/index.ts';
 import { type FoundCluster, findClusters, isPlainName } from '../member/providers/consul/clusters.ts';
+import { GrpcTransport } from '../member/remote/grpc-transport.ts';
+import { findOldLibrary } from '../member/remote/old-library.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, Exit, UsageError } from './exit.ts';
 import { findSchemas } from './init/find-schemas.ts';
@@ -33,6 +35,8 @@ const LOOPBACK = '127.0.0.1';
 const HTTP_PORT = 8080;
 const NATS_PORT = 4222;
 const NATS_TIMEOUT_MS = 1000;
+/** Number of members of a cluster that are asked for their version. */
+const MAX_ASKED = 5;
 /** The kind with which gateways let actors publish to NATS, in C# and in Go clusters. */
 const GATEWAY_KINDS = ['gateway.Nats', 'Nats'];
 
@@ -92,6 +96,7 @@ async function init({ consul, schemas: named, include, out, force, json }: InitO
   const { offered: federation } = offersBetween(memberships, schemas);
   const notes = [
     ...schemaNotes.map((note) => printable(note)),
+    ...(await Promise.all(clusters.map(oldLibraryIn))).flat(),
     ...ignored.map((name) => `Ignored the Consul service ${printable(name)}: a configuration cannot contain this name.`),
     ...(http === `${LOOPBACK}:${HTTP_PORT}` || replaced.has('http') ? [] : [`Port ${HTTP_PORT} is in use, so http.listen is ${http}.`]),
     ...federation.map(({ kind, from, to, as }) => `Members of ${to.join(' and ')} can call ${kind} of ${from}${as ? ` as ${as}` : ''}.`),
@@ -129,6 +134,14 @@ async function membershipOf(
   const isUsed = earlier.some((other) => other.name === name);
   const listen = await ports.addressFor(`${dialect}/${cluster}`, await ownHostTowards(members[0]!.host), 8090);
   return { name: isUsed ? `${name}-${earlier.length}` : name, dialect, cluster, listen, kinds: [...kinds].filter(isPlainName).sort() };
+}
+
+/** Old and new versions cannot be in one cluster, so a few members are enough. Some of them can be gateways. */
+async function oldLibraryIn({ name, dialect, members }: FoundCluster): Promise<readonly string[]> {
+  if (dialect === 'classic') return [];
+  const asked = members.slice(0, MAX_ASKED).map((member) => findOldLibrary(new GrpcTransport(), addressOf(member), dialect === 'csharp'));
+  const old = (await Promise.all(asked)).find((found) => found !== undefined);
+  return old === undefined ? [] : [printable(`The gateway cannot call ${name}: ${old.message}.`)];
 }
 
 /** The address of this machine that connections to a host have. Sends nothing. */

@@ -178,8 +178,9 @@ export class Membership {
 
   /** Whether actors of the cluster can be called: this process has joined, and a member replies. One frozen member has no effect. */
   get canCall(): boolean {
-    const { joined, members, silentMembers, memberId } = this.cluster;
-    if (!joined || silentMembers.length === 0) return joined;
+    const { joined, members, silentMembers, memberId, remote } = this.cluster;
+    // A static list leaves out unusable nodes. If no other member remains, this process is not in the cluster that the list means.
+    if (!joined || (silentMembers.length === 0 && remote.unusable.isEmpty)) return joined;
     // A client is not in the list, and neither is a member whose pod is not ready.
     return silentMembers.length < members.filter(({ id }) => id !== memberId).length;
   }

@@ -76,6 +76,9 @@ export class Outages {
   ): Promise<unknown> {
     if (!(error instanceof ProtogateError) || name === undefined) return error;
     const code = error instanceof GrainError ? error.reason : error.code;
+    const unusable = this.#unusableHost(error, only ?? membership, kind);
+    if (unusable !== undefined)
+      return inPlaceOf(error, new ProtogateError('UNREACHABLE', `${error.message}; ${unusable}`, { cause: error }));
     if (error.code === 'NO_SUCH_KIND') {
       const isHandedOver = kind !== undefined && membership !== undefined && this.#catalog.membership(membership).handover.has(kind);
       const note = isHandedOver ? 'this gateway takes it back' : this.#catalog.missing(name, only)?.key;
@@ -90,6 +93,15 @@ export class Outages {
     const problem = this.#catalog.configuredAs(kind, membership).length > 0 ? this.of({ kind, membership }) : store?.problem;
     if (problem === undefined || error.code === 'UNREACHABLE') return error;
     return inPlaceOf(error, new ProtogateError('UNREACHABLE', `${error.message}; ${problem}`, { cause: error }));
+  }
+
+  /** Why a node that can be the cause of this error cannot be called. */
+  #unusableHost({ code }: ProtogateError, only: string | undefined, kind = ''): string | undefined {
+    if (code !== 'NO_SUCH_KIND' && code !== 'TIMEOUT' && code !== 'UNREACHABLE') return undefined;
+    for (const { cluster, kinds } of this.#catalog.candidates(only))
+      for (const [address, reason] of cluster.remote.unusable.reasons)
+        if (cluster.joined && (code === 'NO_SUCH_KIND' || kinds.hostsOf(kind).includes(address))) return reason.message;
+    return undefined;
   }
 }
 

@@ -18,6 +18,8 @@ export function statusOf(membership: Membership, notes: () => readonly string[])
   const missing = sources.all.flatMap((source) => missingOf(source, membership));
   if (missing.length > 0)
     problems.push(`does not host ${missing.join(', ')}${membership.isOnlyClient ? ', because it is a client' : ' yet'}`);
+  // One reason is enough. The doctor lists all.
+  const [unusable] = cluster.remote.unusable.reasons.values();
   const ready = canCall && problems.length === 0;
   if (obstacle !== undefined) {
     const waitsForPod = ready && 'kubernetes' in membership.config.provider;
@@ -26,6 +28,7 @@ export function statusOf(membership: Membership, notes: () => readonly string[])
   const size = `${members.length} ${members.length === 1 ? 'member' : 'members'}`;
   const details = [`${role} ${address} of ${clusterName}`, size, ...problems, ...membership.handover.notes, ...notes()];
   if (silentMembers.length > 0) details.push(`no reply from ${canCall ? '' : 'any of them: '}${formatAddresses(silentMembers)}`);
+  if (unusable !== undefined) details.push(unusable.message);
   return { ready, detail: details.join(', ') };
 }
 

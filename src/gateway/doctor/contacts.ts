@@ -1,11 +1,13 @@
 import { connect as connectTls } from 'node:tls';
-import { ProtogateError } from '../../common/errors.ts';
+import { ProtogateError, toError } from '../../common/errors.ts';
 import { addressOf, type Member } from '../../member/cluster/index.ts';
+import { ownAddressOf, UnusableAddress } from '../../member/cluster/liveness/own-address.ts';
 import { handshake, memberReplies } from '../../member/cluster/liveness/probe.ts';
 import { hostAndPortOf, isClientId } from '../../member/cluster/members/member.ts';
 import { isClusterDialect } from '../../member/dialects/index.ts';
 import { dialectOf, isPassing, membersIn } from '../../member/providers/consul/entries.ts';
 import { listingOf } from '../../member/providers/kubernetes/listing.ts';
+import { OldLibrary } from '../../member/remote/old-library.ts';
 import type { WireForm } from '../../member/wire/index.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { Subject } from './check.ts';
@@ -23,6 +25,10 @@ type Listed = Pick<Member, 'host' | 'port'> & { readonly id?: string };
 export interface Contact {
   readonly membership: Membership;
   readonly address: string;
+  /** Set if the member advertises another address than the list has. `address` is the one that this process uses. */
+  readonly names?: { readonly listed: string; readonly own: string };
+  /** Why a node that runs cannot be called: an OldLibrary or an UnusableAddress. */
+  readonly unusable?: ProtogateError;
   /** The id in Consul, or in the label of its pod. Undefined in a static member list. */
   readonly listedId: string | undefined;
   /** The id of the node that listens there. Undefined if the handshake failed. */
@@ -73,11 +79,12 @@ async function listedMembers({ name, dialect, clusterName, cluster }: Membership
 }
 
 async function contact(membership: Membership, member: Listed, signal: AbortSignal | undefined): Promise<Contact> {
-  const { remote, system, dialect } = membership.cluster;
+  const { remote, system, dialect, members } = membership.cluster;
   const address = addressOf(member);
   const startedMs = performance.now();
   const found = await handshake(remote, address, { signal, timeoutMs: REPLY_MS });
   const contact = { membership, address, listedId: member.id, ms: Math.round(performance.now() - startedMs) };
+  if (found instanceof OldLibrary) return { ...contact, failure: found.message, unusable: found, replies: false };
   if (found instanceof Error) {
     const failure =
       found.name === 'TimeoutError' ? `${address} does not reply: its process is frozen, or a firewall drops packets` : found.message;
@@ -85,10 +92,22 @@ async function contact(membership: Membership, member: Listed, signal: AbortSign
     return { ...contact, failure, cause, expects: await expectationOf(member), replies: false };
   }
   const { id } = found;
-  // A static list can also lead to clients, such as gateways that host nothing.
-  if (!isClusterDialect(dialect) || isClientId(id)) return { ...contact, id, replies: true };
-  const replies = await memberReplies({ system, dialect }, address, { signal, timeoutMs: REPLY_MS, attempts: MAX_REQUESTS });
-  return { ...contact, id, replies, form: remote.endpoints.find((endpoint) => endpoint.address === address)?.form };
+  // A static list can also lead to clients, such as gateways that host nothing, and to another name of this process.
+  if (!isClusterDialect(dialect) || isClientId(id) || id === system.id) return { ...contact, id, replies: true };
+  // A static list uses the address that the member advertises.
+  const inUse = member.id === undefined ? members.find((each) => each.id === id) : undefined;
+  const used = inUse === undefined ? address : addressOf(inUse);
+  const options = { signal, timeoutMs: REPLY_MS, attempts: MAX_REQUESTS };
+  const replies = await memberReplies({ system, dialect }, used, options);
+  // An old C# node shows its version only after it has refused a request.
+  const own = await (replies
+    ? ownAddressOf({ system, remote, dialect }, { address: used, id }, options).catch(toError)
+    : handshake(remote, address, options));
+  if (own instanceof OldLibrary || own instanceof UnusableAddress)
+    return { ...contact, failure: own.message, unusable: own, replies: false };
+  const form = remote.endpoints.find((endpoint) => endpoint.address === used)?.form;
+  const advertised = typeof own === 'string' ? own : used;
+  return { ...contact, address: used, id, replies, form, ...(advertised !== address && { names: { listed: address, own: advertised } }) };
 }
 
 function expectationOf({ host, port }: Listed): Promise<Contact['expects']> {

@@ -21,6 +21,7 @@ import { newPodReader } from './pods.ts';
 import { programChecks } from './programs.ts';
 import { replicasCheck } from './replicas.ts';
 import { sharedWorkCheck } from './shared-work.ts';
+import { unusableMemberChecks } from './unusable-members.ts';
 
 /** All checks, in the order of their codes. A check can only be the cause of problems that later ones find. */
 export const CHECKS: readonly Check[] = [
@@ -32,6 +33,7 @@ export const CHECKS: readonly Check[] = [
   ...kubernetesChecks,
   ...memberChecks,
   sharedWorkCheck,
+  ...unusableMemberChecks,
   ...kindChecks,
   ...dependencyChecks,
   ...natsChecks,

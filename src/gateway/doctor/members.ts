@@ -24,7 +24,7 @@ interface Members {
 }
 
 /** Runs a check for each membership, with the replies of its members. */
-function forEachMembership(run: (members: Members) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
+export function forEachMembership(run: (members: Members) => Promise<readonly Finding[]> | readonly Finding[]): Check['run'] {
   return async (subject: Subject) => {
     const contacts = await subject.contacts();
     const findings = subject.memberships.map(async (membership) => {
@@ -133,7 +133,9 @@ function differsInTls({ expects }: Contact, { tls }: MembershipConfig): boolean 
 }
 
 function checkReplies({ membership, config, contacts }: Members): readonly Finding[] {
-  const failed = contacts.filter((contact) => contact.failure !== undefined && !differsInTls(contact, config));
+  const failed = contacts.filter(
+    (contact) => contact.failure !== undefined && contact.unusable === undefined && !differsInTls(contact, config),
+  );
   const replied = contacts.filter(({ failure }) => failure === undefined);
   const start = remedyForRefusal(config);
   const findings = failed.map(({ address, failure = '', cause, expects }): Finding => {

@@ -3,6 +3,7 @@ import { limited } from '../../common/limited.ts';
 import { orAborted, pause } from '../../common/waiting.ts';
 import type { PID } from '../actor/pid.ts';
 import type { ActivationFinder, ClusterDialect, LookupName } from '../dialects/index.ts';
+import { OldLibrary } from '../remote/old-library.ts';
 import { MemberPings } from './liveness/member-pings.ts';
 import { handshake, memberReplies } from './liveness/probe.ts';
 import { logUnreachable } from './liveness/reachability.ts';
@@ -129,6 +130,7 @@ export class Client implements Role {
     if (replying.length > 0) return replying;
     const address = addressOf(asked[0] as Member);
     const found = await handshake(remote, address, { signal });
+    if (found instanceof OldLibrary) throw found;
     if (!(found instanceof Error)) throw noReply(asked, system);
     throw new ProtogateError('UNREACHABLE', `cannot connect to ${address}: ${found.message} (memberships[].tls, or the network)`);
   }

@@ -24,6 +24,7 @@ import type { MemberNews } from './gossip/gossip.ts';
 import { Hosting } from './hosting.ts';
 import { checkAdvertisedAddress } from './liveness/advertised-address.ts';
 import { MemberConnections } from './liveness/member-connections.ts';
+import { ownAddressOf } from './liveness/own-address.ts';
 import { addressOf, type Member, newClientId, newFallbackId } from './members/member.ts';
 import { MemberList } from './members/member-list.ts';
 import { Registration } from './members/registration.ts';
@@ -151,6 +152,7 @@ export class Cluster {
       ...parts,
       ...{ dialect, cluster: this.name, provider: options.provider, onSelfLost: evict },
       standingOf: (member) => this.#role.coordination?.gossip.standingOf(member) ?? 'mutual',
+      ownAddressOf: isClusterDialect(dialect) ? (listed, how) => ownAddressOf({ ...parts, dialect }, listed, how) : undefined,
       onDelayed: (reason) => options.onDelayed?.(reason),
     });
     if (isClusterDialect(dialect)) {

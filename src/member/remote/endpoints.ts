@@ -16,7 +16,7 @@ import { PeerForms } from './peer-form.ts';
 /** A host name has 253 characters at most. */
 const MAX_ADDRESS_LENGTH = 300;
 /** `host:port`, IPv6 with or without brackets. Peers choose the address of a reply, and must not make this node open a socket file. */
-const ADDRESS = /^[^\s/]+:\d{1,5}$/;
+export const ADDRESS = /^[^\s/]+:\d{1,5}$/;
 
 export interface EndpointsOptions extends EndpointOptions {
   readonly maxEndpoints: number;
@@ -117,6 +117,11 @@ export class Endpoints {
     const endpoint = this.#byAddress.get(address);
     if (endpoint?.state === 'ready' && endpoint.memberId === memberId && endpoint.form !== form)
       endpoint.terminate(`it reads form ${form}`, false);
+  }
+
+  /** See `PeerForms.doubted`. */
+  get doubtedIds(): Set<string> {
+    return this.#forms.doubted;
   }
 
   /** Stops creating endpoints. */

@@ -97,7 +97,7 @@ const NO_CONTENTS: readonly EncodedMessage[] = [];
 
 /**
  * Refuses messages that would end or damage a peer (remote.md §12, rows 1–5, 20, 30–36). The codecs prevent the other dangers: they always
- * write valid indexes, `who` and `Watcher`, and an empty block list. This node calls no unary method except `Connect` of Kotlin nodes.
+ * write valid indexes, `who` and `Watcher`, and an empty block list. This node calls no unary method except `Connect`.
  */
 export class WireGuard {
   readonly #traits: PeerTraits;

@@ -1,10 +1,13 @@
 import { ProtogateError } from '../../common/errors.ts';
 import { onceAborted, orAborted } from '../../common/waiting.ts';
 import { type ConnectResponse, EMPTY, encodeConnectRequest, type Frame, readClassicConnectResponse, readFrame } from '../wire/index.ts';
+import { findClassicLibrary } from './old-library.ts';
 import type { OutgoingStream, StreamStatus, Transport } from './transport.ts';
 
 /** How long the other node may take to end the stream, in ms. */
 const END_TIMEOUT_MS = 1000;
+/** Nodes of form L read the handshake as an empty batch, and never reply. After this time, in ms, the node is asked for its form. */
+const SILENT_MS = 500;
 
 /** Like `identify`, for peers of form L. The id is the address if the node has no member id (Kotlin). */
 export async function identifyClassic(
@@ -26,6 +29,7 @@ export async function identifyClassic(
 
 /**
  * Does a handshake and disconnects. Returns the member id of the node that listens at the address, and whether it has blocked this node.
+ * @throws UNREACHABLE (an OldLibrary if the node uses form L), or the signal's reason
  */
 export function identify(
   transport: Transport,
@@ -41,6 +45,7 @@ export function identify(
     const settle = (how: () => void) => {
       if (settled) return;
       settled = true;
+      clearTimeout(silentTimer);
       signal?.removeEventListener('abort', onAbort);
       how();
     };
@@ -52,6 +57,12 @@ export function identify(
       settle(() => reject(signal?.reason));
       disconnect();
     };
+    const silentTimer = setTimeout(async () => {
+      const old = await findClassicLibrary(connection, address);
+      if (old === undefined) return;
+      settle(() => reject(old));
+      disconnect();
+    }, SILENT_MS).unref();
     const stream: OutgoingStream = connection.open({
       onFrame: (bytes) => {
         if (settled) return;

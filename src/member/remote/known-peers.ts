@@ -103,7 +103,11 @@ export class KnownPeers {
   setMembers(list: Iterable<readonly [address: string, memberId: string]>): void {
     const members = new Map<string, Set<string>>();
     for (const [address, memberId] of list) members.set(address, (members.get(address) ?? new Set()).add(memberId));
+    const before = this.#members;
     this.#members = members;
+    // A member can connect before it is listed.
+    for (const [address, ids] of members)
+      for (const id of ids) if (this.#streams.get(address)?.has(id) && !before?.get(address)?.has(id)) this.#requestProof(address);
     for (const caller of this.#waiting.keys()) if (this.claimsMembership(caller)) this.#requestProof(caller.address);
     for (const [address, { timer }] of this.#proofs) {
       if (members.has(address)) continue;

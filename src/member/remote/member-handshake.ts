@@ -44,6 +44,7 @@ export class MemberHandshake implements Handshake {
       onEnd: (status) => {
         // The peer could not parse a frame. Perhaps it uses the other wire form, so probe again.
         if (status.code === Status.INTERNAL && memberId !== undefined) this.#forms.forget(memberId);
+        if (status.code === Status.UNKNOWN && memberId !== undefined) this.#forms.doubt(memberId);
         events.onLost(status);
       },
     });

@@ -91,7 +91,8 @@ export class Outbound implements Process {
    */
   requestProof(address: string, id: string, isRepeated: boolean): void {
     const { system, traits, endpoints } = this.#deps;
-    if (traits.touchable === undefined) return;
+    // A stream of this node to itself would count as proof that others can connect to it.
+    if (traits.touchable === undefined || address === system.address) return;
     const target = new PID(address, isRepeated ? MISSING_ACTOR : traits.touchable);
     const envelope = new OutgoingEnvelope(ACTOR_TYPES.touch, EMPTY, 0, target, new PID(system.address, id), undefined);
     endpoints.getOrCreate(address)?.send(envelope, true);

@@ -11,6 +11,8 @@ const MAX_REMEMBERED = 4096;
  * process can take over its address.
  */
 export class PeerForms {
+  /** Ids of the peers that have ended a stream with an exception. Old C# nodes do so for each batch of form S (remote.md §10.5). */
+  readonly doubted = new Set<string>();
   readonly #fixed: WireForm | undefined;
   readonly #learnt = new Map<string, WireForm>();
 
@@ -28,6 +30,12 @@ export class PeerForms {
     makeRoom(this.#learnt, MAX_REMEMBERED);
     this.#learnt.set(memberId, form);
     return true;
+  }
+
+  doubt(memberId: string): void {
+    if (GO_MEMBER_ID.test(memberId)) return;
+    makeRoom(this.doubted, MAX_REMEMBERED);
+    this.doubted.add(memberId);
   }
 
   /** Removes a form that turned out to be wrong. */

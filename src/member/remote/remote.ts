@@ -1,6 +1,6 @@
 import { excerpt } from '../../common/excerpt.ts';
 import { limited } from '../../common/limited.ts';
-import { unlessAborted, withTimeLimit } from '../../common/waiting.ts';
+import { orAborted, unlessAborted, withTimeLimit } from '../../common/waiting.ts';
 import type { ActorSystem } from '../actor/actor-system.ts';
 import type { Process } from '../actor/process.ts';
 import type { Props } from '../actor/props.ts';
@@ -24,6 +24,7 @@ import { Inbound, type InboundStreams } from './inbound.ts';
 import { IncomingWatches } from './incoming-watches.ts';
 import { isProofId, KnownPeers } from './known-peers.ts';
 import { NonMembers } from './non-members.ts';
+import { findOldLibrary, OldLibrary } from './old-library.ts';
 import { NO_SENDER, Outbound } from './outbound.ts';
 import { isReplyId, Replies } from './replies.ts';
 import type { ReplyAdapter } from './reply-adapter.ts';
@@ -32,6 +33,7 @@ import { type Spawned, type SpawnOptions, spawnAt } from './spawn.ts';
 import { registerSpawnMessages } from './spawn-messages.ts';
 import { newRemoteStats, type RemoteStats } from './stats.ts';
 import type { Transport } from './transport.ts';
+import { UnusableNodes } from './unusable-nodes.ts';
 
 export interface RemoteOptions extends GrpcTransportOptions {
   /** Address to bind. @default 127.0.0.1 */
@@ -115,6 +117,7 @@ export class Remote {
   readonly hostedKinds = new Set<string>();
   /** Decides which peers are members. The cluster layer gives it the member list. */
   readonly knownPeers: KnownPeers;
+  readonly unusable: UnusableNodes;
   readonly #system: ActorSystem;
   readonly #options: RemoteOptions;
   readonly #transport: Transport;
@@ -136,6 +139,7 @@ export class Remote {
     const { logger, nodeClock: clock, eventStream, registry } = system;
     this.#system = system;
     this.#options = options;
+    this.unusable = new UnusableNodes(logger);
     const traits = options.peers ?? PLAIN_PEERS;
     this.#traits = traits;
     this.#form = traits.form ?? options.form;
@@ -318,11 +322,22 @@ export class Remote {
 
   /**
    * Returns the member id of the node that listens at an address, and whether that node has blocked this node. Opens a new connection.
-   * @throws UNREACHABLE, or the signal's reason
+   * @throws UNREACHABLE (an OldLibrary if this is the reason), or the signal's reason
    */
-  identify(address: string, signal?: AbortSignal): Promise<{ readonly id: string; readonly blocked: boolean }> {
-    const { id, address: own } = this.#system;
-    return (this.#isClassic ? identifyClassic : identify)(this.#transport, address, { memberId: id, address: own }, signal);
+  async identify(address: string, signal?: AbortSignal): Promise<{ readonly id: string; readonly blocked: boolean }> {
+    const self = { memberId: this.#system.id, address: this.#system.address };
+    if (this.#isClassic) return identifyClassic(this.#transport, address, self, signal);
+    try {
+      const found = await identify(this.#transport, address, self, signal);
+      const { doubtedIds } = this.#endpoints;
+      const old = doubtedIds.has(found.id) ? await orAborted(findOldLibrary(this.#transport, address, true), signal) : undefined;
+      if (old !== undefined) throw old;
+      doubtedIds.delete(found.id);
+      if (this.unusable.reasons.get(address) instanceof OldLibrary) this.unusable.delete(address);
+      return found;
+    } catch (error) {
+      throw error instanceof OldLibrary ? this.unusable.add(address, error) : error;
+    }
   }
 
   /**

@@ -108,6 +108,13 @@ export function encodeConnectRequest(memberId: string, address: string): Buffer 
   return writer.buffer;
 }
 
+/** Encodes the first frame of a client, which does not listen. Only C# nodes accept it (remote.md §3.6). */
+export function encodeClientConnectRequest(memberId: string): Buffer {
+  const connection = 1 + stringSize(memberId);
+  const request = 1 + sizedBytes(connection);
+  return new Writer(1 + sizedBytes(request)).tag(0x12).varint(request).tag(0x0a).varint(connection).tag(0x0a).string(memberId).buffer;
+}
+
 /**
  * Encodes the reply to a ConnectRequest. `blocked` is never set, because a C# member shuts down when it receives this flag (remote.md §0.3
  * rule 9).
@@ -132,3 +139,6 @@ export const DISCONNECT_REQUEST = Uint8Array.of(0x22, 0x00);
  * with another status (remote.md §10.4).
  */
 export const FORM_PROBE = Uint8Array.of(0x0a, 0x05, 0x12, 0x03, 0x66, 0x6f, 0x6f);
+
+/** The same batch in form P: its target is a PID with the id `foo`. */
+export const FORM_P_PROBE = Uint8Array.of(0x0a, 0x07, 0x12, 0x05, 0x12, 0x03, 0x66, 0x6f, 0x6f);

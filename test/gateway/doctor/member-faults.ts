@@ -4,6 +4,7 @@ import { fixed } from '../../../src/member/providers/static/index.ts';
 import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
 import { makeCertificate, noOpenssl, pemOf } from '../../certificate.ts';
 import { freezeUntilBlocked } from '../../interop/freeze-go.ts';
+import { startOldCsharpNode } from '../../member/remote/old-csharp-node.ts';
 import type { Fault, TestSystem } from './test-system.ts';
 
 const fixedList = (...members: readonly unknown[]) => ({ provider: { static: { members } } });
@@ -144,6 +145,28 @@ export const MEMBER_FAULTS: readonly Fault[] = [
       const { cert, key } = makeCertificate(system.folder, cluster);
       await system.member(cluster, ['Hello']);
       return system.config([system.membership(cluster, { tls: { cert, key, ca: cert } })]);
+    },
+  },
+  {
+    name: 'a static member list has another name of a member',
+    code: 'PG310',
+    words: /the member at localhost:\d+ calls itself 127.0.0.1:\d+/,
+    remedy: /^write 127.0.0.1:\d+ in memberships\[\].provider.static.members/,
+    build: async (system) => {
+      const cluster = system.name();
+      const { remote } = await system.member(cluster, ['Hello']);
+      return system.config([system.membership(cluster, fixedList({ address: `localhost:${remote.port}`, kinds: ['Hello'] }))]);
+    },
+  },
+  {
+    name: 'a member has C# 1.0.0-rc2',
+    code: 'PG311',
+    words: /127.0.0.1:\d+ uses a version of Proto.Actor that is too old \(C# before 1.0.0-rc3\)/,
+    build: async (system) => {
+      const cluster = system.name();
+      const { id, port, address } = await startOldCsharpNode(system);
+      await system.register(cluster, port, { ID: `${cluster}-${id}@${address}`, Meta: { id } });
+      return system.config([system.membership(cluster, { dialect: 'csharp' })]);
     },
   },
 ];

@@ -1,14 +1,17 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { silentLogger } from '../../../src/common/logger.ts';
 import { eventually } from '../../../src/kit/testkit/eventually.ts';
 import { freePort } from '../../../src/kit/testkit/free-port.ts';
-import { Cluster } from '../../../src/member/cluster/index.ts';
+import { addressOf, Cluster, type ClusterOptions } from '../../../src/member/cluster/index.ts';
 import type { Identify } from '../../../src/member/cluster/members/provider.ts';
 import { csharp } from '../../../src/member/dialects/csharp/index.ts';
+import { go } from '../../../src/member/dialects/go/index.ts';
 import { fixed } from '../../../src/member/providers/static/index.ts';
+import { GrpcTransport } from '../../../src/member/remote/grpc-transport.ts';
+import { add, Echo, encode, joinClassic, startKotlinNode, TYPES } from '../../interop/kotlin/classic-cluster.ts';
 import { providerCompliance } from './compliance.ts';
 import { TestNode } from './node.ts';
 
@@ -111,4 +114,73 @@ test('a static member list rejects invalid addresses, and memberships that canno
   for (const address of ['nonsense', ':80', 'host:0', 'host:70000', 'host:'])
     assert.throws(() => fixed({ members: [address] })(context), { code: 'CONFIG_INVALID', message: new RegExp(address) });
   assert.throws(() => fixed({ members: [] })({ dialect: csharp, logger: silentLogger }), { code: 'CONFIG_INVALID' });
+});
+
+describe('a member that is listed under another name', { concurrency: true }, () => {
+  const start = async (t: TestContext, options: Partial<ClusterOptions>) => {
+    const dialect = { ...go, lingerMs: 10 };
+    const cluster = new Cluster({ dialect, cluster: 'c', logger: silentLogger, provider: fixed({ members: [] }), ...options });
+    t.after(() => cluster.leave());
+    await cluster.join();
+    return cluster;
+  };
+  const clientOf = (t: TestContext, addresses: readonly string[], options: Partial<ClusterOptions> = {}) => {
+    const members = addresses.map((address) => ({ address, kinds: ['Echo'] }));
+    return start(t, { role: 'client', types: TYPES, provider: fixed({ members, refreshMs: 50 }), ...options });
+  };
+  const host = { kinds: [Echo], types: TYPES };
+
+  for (const [own, ...listed] of [
+    ['127.0.0.1', 'localhost'],
+    ['localhost', '127.0.0.1'],
+    ['127.0.0.1', 'localhost', '127.0.0.1', '[::ffff:127.0.0.1]'],
+  ] as const)
+    test(`is called as ${own} if the list has ${listed.join(' and ')}`, async (t) => {
+      const member = await start(t, { remote: { advertise: `${own}:0` }, ...host });
+      const client = await clientOf(
+        t,
+        listed.map((name) => `${name}:${member.remote.port}`),
+      );
+      assert.deepEqual(client.members.map(addressOf), [member.address]);
+      await client.request('a', 'Echo', encode('hello.Empty'));
+      // Otherwise its replies would have the limits of a node outside the cluster.
+      await eventually(() => client.remote.receivedFrom(member.address) > 0);
+    });
+
+  test('gets its own address when it has joined', async (t) => {
+    const member = new Cluster({
+      dialect: { ...go, lingerMs: 10 },
+      cluster: 'c',
+      logger: silentLogger,
+      provider: fixed({ members: [] }),
+      ...host,
+    });
+    t.after(() => member.leave());
+    await member.listen();
+    const client = await clientOf(t, [`localhost:${member.remote.port}`]);
+    await member.join();
+    await eventually(() => assert.deepEqual(client.members.map(addressOf), [member.address]));
+    await eventually(() => client.request('a', 'Echo', encode('hello.Empty')));
+  });
+
+  test('is not used if its own address leads to another process, as from outside a container', async (t) => {
+    const [member, other] = await Promise.all([start(t, host), start(t, host)]);
+    class Outside extends GrpcTransport {
+      override connect(address: string, isSelf?: boolean) {
+        return super.connect(address === member.address ? other.address : address, isSelf);
+      }
+    }
+    const client = await clientOf(t, [`localhost:${member.remote.port}`], { remote: { transport: new Outside() } });
+    assert.deepEqual([client.joined, client.members], [false, []]);
+    assert.match(
+      String(client.delay),
+      new RegExp(`calls itself ${member.address}, and this address leads to another process: let the member advertise`),
+    );
+  });
+
+  test('can be a Kotlin node', async (t) => {
+    const members = [{ address: (await startKotlinNode(t)).address.replace('127.0.0.1', 'localhost'), kinds: ['Counter'] }];
+    const cluster = await joinClassic(t, [], { provider: fixed({ members }) });
+    assert.deepEqual([await add(cluster, 'a'), await add(cluster, 'a')], [1, 2]);
+  });
 });

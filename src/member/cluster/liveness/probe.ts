@@ -36,17 +36,19 @@ export function probeTarget(address: string, { names }: ClusterDialect): PID {
   return new PID(address, names.pubSubDelivery);
 }
 
-interface ProbeOptions {
+export interface ProbeOptions {
   readonly signal?: AbortSignal | undefined;
   /** Time limit of one attempt, in ms. */
   readonly timeoutMs?: number;
+  /** @default 1 */
+  readonly attempts?: number;
 }
 
 /** Whether the member at an address replies to one of `attempts` requests. @throws only the signal's reason */
 export async function memberReplies(
   { system, dialect }: { readonly system: ActorSystem; readonly dialect: ClusterDialect },
   address: string,
-  { signal, timeoutMs = ATTEMPT_MS, attempts = 1 }: ProbeOptions & { readonly attempts?: number },
+  { signal, timeoutMs = ATTEMPT_MS, attempts = 1 }: ProbeOptions,
 ): Promise<boolean> {
   for (let attempt = 0; attempt < attempts; attempt++)
     if ((await hasActor(probeTarget(address, dialect), system, signal, timeoutMs)) !== undefined) return true;

@@ -4,6 +4,7 @@ import type { Logger } from '../../../common/logger.ts';
 import type { ActorSystem } from '../../actor/actor-system.ts';
 import type { ClusterDialect } from '../../dialects/index.ts';
 import { EndpointConnected, EndpointTerminated } from '../../remote/events.ts';
+import { OldLibrary } from '../../remote/old-library.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { addressOf, type Member } from '../members/member.ts';
 import type { MemberList } from '../members/member-list.ts';
@@ -64,6 +65,8 @@ export class Reachability {
     const addresses = members.map(addressOf);
     const contacts = await Promise.all(addresses.map((address) => this.#checkContact(address, signal)));
     signal?.throwIfAborted();
+    const old = contacts.find((contact) => contact instanceof OldLibrary);
+    if (old !== undefined) throw old;
     const failed = addresses.filter((_, i) => contacts[i] === 'cannot connect');
     if (failed.length > 0) {
       const why = `cannot be reached by ${failed.join(', ')}`;

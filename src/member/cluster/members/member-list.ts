@@ -91,7 +91,9 @@ export class MemberList {
     members.sort(byId);
     const listedIds = members.map(listedIdOf);
     const hash = this.#deps.hash(listedIds);
-    const isSame = hash === this.#topology.hash && members.length === this.members.length && members.every(({ id }) => this.#byId.has(id));
+    // A static list can learn the real address of a member later.
+    const isKnown = ({ id, host, port }: Member) => this.#byId.get(id)?.host === host && this.#byId.get(id)?.port === port;
+    const isSame = hash === this.#topology.hash && members.length === this.members.length && members.every(isKnown);
     if (isSame && !(this.#deps.reusesIds && this.#haveOtherKinds(members))) return;
     const before = this.#byId;
     const now = new Map(members.map((member) => [member.id, member]));

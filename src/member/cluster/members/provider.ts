@@ -116,6 +116,17 @@ export interface ProviderContext {
   /** For providers whose lists do not have the ids of the nodes (`fixed`, and `kubernetes` with Go members). */
   readonly identify?: Identify;
   /**
+   * Asks the member at an address which address it advertises. Resolves with undefined after `attempts` seconds without a reply. Rejects if
+   * this process cannot reach the member there. For providers whose addresses are written by hand (`fixed`).
+   * @default every member advertises the address in the list
+   */
+  readonly ownAddressOf?:
+    | ((
+        listed: { readonly address: string; readonly id: string },
+        options: { readonly signal: AbortSignal; readonly attempts: number },
+      ) => Promise<string | undefined>)
+    | undefined;
+  /**
    * What gossip shows about a node. For providers that register nothing (`fixed`).
    * @default every node lists this member
    */

@@ -6,7 +6,7 @@ import type { Dialect } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { addressOf, hostAndPortOf, type Member } from './member.ts';
 import type { MemberList } from './member-list.ts';
-import type { ClientStart, ClusterProvider, ProviderFactory, ProviderStart, Renewal, Standing } from './provider.ts';
+import type { ClientStart, ClusterProvider, ProviderContext, ProviderFactory, ProviderStart, Renewal, Standing } from './provider.ts';
 import { ClusterTopology } from './topology.ts';
 
 export interface RegistrationDeps {
@@ -22,6 +22,7 @@ export interface RegistrationDeps {
   readonly standingOf: (member: Member) => Standing;
   /** See `ClientStart`. */
   readonly onSelfLost: (reason: string) => void;
+  readonly ownAddressOf: ProviderContext['ownAddressOf'];
   /** Called each time the provider has to try again. */
   readonly onDelayed: (reason: string) => void;
 }
@@ -111,9 +112,9 @@ export class Registration {
   }
 
   #createProvider(): ClusterProvider {
-    const { provider, dialect, logger, remote, members, standingOf } = this.#deps;
+    const { provider, dialect, logger, remote, members, standingOf, ownAddressOf } = this.#deps;
     this.#provider = provider({
-      ...{ dialect, logger, standingOf },
+      ...{ dialect, logger, standingOf, ownAddressOf },
       identify: (address, abort, member) =>
         member === undefined
           ? remote.identify(address, abort)

@@ -179,7 +179,7 @@ class SpawnLookup implements IdentityLookup {
 
   #checkAddress(node: string, ownAddress: string): void {
     if (ownAddress === node) return;
-    const text = `the Kotlin node at ${node} calls itself ${excerpt(ownAddress)}: use the same address in Consul and in Remote.start, otherwise its own calls may get no reply`;
+    const text = `the Kotlin node at ${node} calls itself ${excerpt(ownAddress)}: use the same address in the member list and in Remote.start, otherwise its own calls may get no reply`;
     limited(this.#context.logger, 'kotlin spawn', node)?.warn({ peer: node }, text);
   }
 

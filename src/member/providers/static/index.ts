@@ -10,9 +10,9 @@ export type { FixedMember, FixedOptions } from './provider.ts';
  * @throws CONFIG_INVALID, from `Cluster.join`, for an address that is not `host:port`, or if the membership cannot identify peers
  */
 export function fixed(options: FixedOptions): ProviderFactory {
-  return ({ dialect, identify, standingOf = () => 'mutual' as const, logger }) => {
+  return ({ dialect, identify, ownAddressOf, standingOf = () => 'mutual' as const, logger }) => {
     if (identify === undefined)
       throw new ProtogateError('CONFIG_INVALID', 'a static member list needs a membership that can identify the node at an address');
-    return new FixedProvider(options, { identify, standingOf, logger }, isClusterDialect(dialect));
+    return new FixedProvider(options, { identify, ownAddressOf, standingOf, logger }, isClusterDialect(dialect));
   };
 }

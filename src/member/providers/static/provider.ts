@@ -1,7 +1,7 @@
 import { ProtogateError, toError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { pause, withTimeLimit } from '../../../common/waiting.ts';
-import { addressOf, isClientId, isFallbackId, type Member } from '../../cluster/members/member.ts';
+import { addressOf, hostAndPortOf, isClientId, isFallbackId, type Member } from '../../cluster/members/member.ts';
 import type { ClientStart, ClusterProvider, Identify, ProviderContext, ProviderStart, Standing } from '../../cluster/members/provider.ts';
 import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
 
@@ -9,7 +9,7 @@ import { FALLBACK_TOPIC_KIND, TOPIC_KIND } from '../../dialects/index.ts';
 export type FixedMember = string | { readonly address: string; readonly kinds?: readonly string[] };
 
 export interface FixedOptions {
-  /** The addresses of the other members, exactly as they advertise them. The list may contain this process. */
+  /** The addresses of the other members. If a member advertises another name of its host, that name is used. The list may contain this process. */
   readonly members: readonly FixedMember[];
   /**
    * Interval between two handshakes with each address, in ms (`RefreshTTL` of Go automanaged).
@@ -35,6 +35,8 @@ export interface FixedOptions {
  */
 const LISTING_MS = 5000;
 const LISTING_PER_MEMBER_MS = 1000;
+/** How often a member is asked for its address at the start. After a process at our address has ended, C# sends nothing there for 3 s. */
+const FIRST_ATTEMPTS = 4;
 
 /** An address of the list and the member that was found there. */
 interface ListedAddress {
@@ -42,6 +44,8 @@ interface ListedAddress {
   readonly port: number;
   readonly kinds: readonly string[];
   member: Member | undefined;
+  /** The address that `member` has named as its own. Undefined until it has replied to a request. */
+  ownAddress: string | undefined;
   /** When the member was found. Infinity if it can never list this process again. */
   foundAt: number;
   /** At the last check. */
@@ -64,6 +68,7 @@ interface ListedAddress {
 export class FixedProvider implements ClusterProvider {
   readonly #addresses: readonly ListedAddress[];
   readonly #identify: Identify;
+  readonly #askForAddress: ProviderContext['ownAddressOf'];
   readonly #standingOf: (member: Member) => Standing;
   readonly #logger: Logger;
   readonly #formsCluster: boolean;
@@ -87,13 +92,19 @@ export class FixedProvider implements ClusterProvider {
   /** @param formsCluster false for Kotlin nodes: they have no topics, and a removed node can return under its id */
   constructor(
     options: FixedOptions,
-    { identify, standingOf, logger }: Required<Pick<ProviderContext, 'logger' | 'identify' | 'standingOf'>>,
+    {
+      identify,
+      ownAddressOf,
+      standingOf,
+      logger,
+    }: Pick<ProviderContext, 'logger' | 'ownAddressOf'> & Required<Pick<ProviderContext, 'identify' | 'standingOf'>>,
     formsCluster: boolean,
   ) {
     this.#formsCluster = formsCluster;
     const { members, ...settings } = options;
     this.#addresses = members.map((entry) => parseAddress(entry));
     this.#identify = identify;
+    this.#askForAddress = ownAddressOf;
     this.#standingOf = standingOf;
     this.#logger = logger;
     this.#settings = { refreshMs: 2000, requestTimeoutMs: 2000, misses: 3, ...settings };
@@ -178,22 +189,24 @@ export class FixedProvider implements ClusterProvider {
 
   async #probeOthers(self: Member, signal: AbortSignal): Promise<void> {
     const others = this.#addresses.filter((entry) => addressOf(entry) !== addressOf(self));
-    await Promise.all(others.map((entry) => this.#probe(entry, signal)));
+    await Promise.all(others.map((entry) => this.#probe(entry, self, signal)));
   }
 
-  async #probe(entry: ListedAddress, signal: AbortSignal): Promise<void> {
-    const { host, port } = entry;
+  async #probe(entry: ListedAddress, self: Member, signal: AbortSignal): Promise<void> {
     try {
       const { requestTimeoutMs } = this.#settings;
       const reply = await withTimeLimit(requestTimeoutMs, signal, (limited) => this.#identify(addressOf(entry), limited));
+      // The list may also lead to clients, such as gateways that host nothing, and to another name of this process.
+      const isOtherMember = !isClientId(reply.id) && reply.id !== self.id;
+      if (isOtherMember && reply.blocked === true) this.#loseSelf(`${reply.id} has blocked this member`);
+      entry.ownAddress = isOtherMember ? await this.#ownAddressOf(entry, reply.id, signal) : undefined;
       entry.failures = 0;
       entry.problem = undefined;
-      // The list may also lead to clients, such as gateways that host nothing.
-      if (isClientId(reply.id)) {
+      if (!isOtherMember) {
         entry.member = undefined;
         return;
       }
-      if (reply.blocked === true) this.#loseSelf(`${reply.id} has blocked this member`);
+      const { host, port } = hostAndPortOf(entry.ownAddress ?? addressOf(entry));
       const isSameMember = this.#formsCluster && entry.member === undefined && entry.lostId === reply.id;
       if (entry.lostId !== reply.id) entry.lostId = undefined;
       if (entry.member?.id !== reply.id) entry.foundAt = isSameMember ? Number.POSITIVE_INFINITY : performance.now();
@@ -208,6 +221,18 @@ export class FixedProvider implements ClusterProvider {
       entry.lostId = entry.member.id;
       entry.member = undefined;
     }
+  }
+
+  /** Asks each member only once, also if two addresses lead to it. */
+  async #ownAddressOf(entry: ListedAddress, id: string, signal: AbortSignal): Promise<string | undefined> {
+    const known = this.#addresses.find(({ member, ownAddress }) => member?.id === id && ownAddress !== undefined);
+    if (known !== undefined) return known.ownAddress;
+    const address = addressOf(entry);
+    const attempts = this.#start === undefined && entry.member?.id !== id ? FIRST_ATTEMPTS : 1;
+    const own = await this.#askForAddress?.({ address, id }, { signal, attempts });
+    if (own !== undefined && own !== address)
+      this.#logger.warn({ peer: address }, `the member at ${address} calls itself ${own}: using this address (provider.static.members)`);
+    return own;
   }
 
   /**
@@ -246,13 +271,13 @@ export class FixedProvider implements ClusterProvider {
   #checkListing(self: Member): void {
     const now = performance.now();
     for (const entry of this.#addresses) {
-      if (entry.member === undefined || entry.member.id === self.id) continue;
+      if (entry.member === undefined) continue;
       const standing = this.#standingOf(entry.member);
       // It has joined now. From now on, it has the usual time to list this process.
       if (entry.standing === 'silent' && standing === 'other') entry.foundAt = Math.max(entry.foundAt, now);
       entry.standing = standing;
     }
-    const others = this.#addresses.filter(({ member, standing }) => member !== undefined && member.id !== self.id && standing !== 'left');
+    const others = this.#addresses.filter(({ member, standing }) => member !== undefined && standing !== 'left');
     const limitMs = LISTING_MS + LISTING_PER_MEMBER_MS * others.length;
     const isLate = ({ foundAt }: ListedAddress) => now - foundAt > limitMs;
     // A node that only listens, and joins later, must not stop the actors of the others.
@@ -278,7 +303,7 @@ export class FixedProvider implements ClusterProvider {
     if (this.#start === undefined || this.#closed.signal.aborted) return;
     const { self, onMembers, onRetry } = this.#start;
     if (this.#isMember) this.#checkListing(self);
-    // Two addresses in the list may lead to the same process, or to this one.
+    // Two addresses in the list may lead to the same process.
     const byId = new Map([...this.#present, self].map((member) => [member.id, member]));
     if (this.#left || !this.#isListed) byId.delete(self.id);
     const members = [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -304,6 +329,7 @@ function parseAddress(entry: FixedMember): ListedAddress {
     port,
     kinds,
     member: undefined,
+    ownAddress: undefined,
     foundAt: 0,
     standing: 'silent',
     failures: 0,
