@@ -11,7 +11,7 @@ type ConsulConfig = Extract<MembershipConfig['provider'], { consul: unknown }>['
 
 /** The options of `Cluster` that depend only on the configuration. */
 export function clusterOptions(
-  { cluster, lookup, memberStrategy, wire, tls, advertise, listen }: MembershipConfig,
+  { cluster, lookup, memberStrategy, localAffinityKinds, wire, tls, advertise, listen }: MembershipConfig,
   limits: LimitsConfig,
   certificates: Certificates,
 ) {
@@ -19,6 +19,7 @@ export function clusterOptions(
     cluster,
     ...(lookup === undefined ? {} : { lookup }),
     ...(memberStrategy === undefined ? {} : { memberStrategy }),
+    ...(localAffinityKinds && { localAffinityKinds }),
     types: wire.types,
     replies: wire.replies,
     idleTimeoutMs: limits.idleTimeout,

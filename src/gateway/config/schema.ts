@@ -109,6 +109,10 @@ const membership = z
       .enum(['round-robin', 'local-affinity'])
       .describe('Placement with lookup partition-identity: round-robin (default) or local-affinity')
       .exactOptional(),
+    localAffinityKinds: z
+      .array(text())
+      .describe('Kinds that are placed by local-affinity, whatever memberStrategy says; names as in the member list')
+      .exactOptional(),
     hostTopics: flag()
       .describe(
         'true = host a share of the topics, as a member; false = never; default: only until the gateway has seen another member that hosts them',
@@ -157,9 +161,9 @@ const membership = z
     if (value.lookup !== undefined && !lookups.includes(value.lookup)) {
       report(['lookup'], `dialect ${value.dialect} does not support ${value.lookup}: use ${lookups.join(' or ')}`);
     }
-    if (value.memberStrategy !== undefined && (value.lookup ?? dialect.defaultLookup) !== 'partition-identity') {
-      report(['memberStrategy'], 'requires lookup partition-identity: other lookups place activations by hash');
-    }
+    for (const key of ['memberStrategy', 'localAffinityKinds'] as const)
+      if (value[key] !== undefined && (value.lookup ?? dialect.defaultLookup) !== 'partition-identity')
+        report([key], 'requires lookup partition-identity: other lookups place activations by hash');
     const { host } = value.advertise ?? value.listen;
     const hostProblem = dialect.hostProblem?.(host);
     if (hostProblem !== undefined) {

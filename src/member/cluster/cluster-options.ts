@@ -44,6 +44,12 @@ export interface ClusterOptions {
    */
   readonly memberStrategy?: MemberStrategy;
   /**
+   * Kinds that use `local-affinity` although `memberStrategy` is `round-robin`, with the names that the members list. List the kinds that
+   * have `WithLocalAffinityRelocationStrategy` in C#.
+   * @default []
+   */
+  readonly localAffinityKinds?: readonly string[];
+  /**
    * The kinds of virtual actors that this process hosts.
    * @default none: this member only calls actors on other members
    */
@@ -150,6 +156,7 @@ const KNOWN: Readonly<Record<keyof ClusterOptions, true>> = {
   role: true,
   lookup: true,
   memberStrategy: true,
+  localAffinityKinds: true,
   kinds: true,
   idleTimeoutMs: true,
   maxActivations: true,

@@ -57,7 +57,8 @@ export class Hosting implements Role {
   constructor(deps: HostingDeps) {
     const { cluster, system, remote, dialect, members, cache, logger, options, pubSub, broadcast } = deps;
     this.#deps = deps;
-    const { idleTimeoutMs = 900_000, maxActivations = 100_000, memberStrategy = 'round-robin' } = options;
+    const { idleTimeoutMs = 900_000, maxActivations = 100_000, memberStrategy = 'round-robin', localAffinityKinds = [] } = options;
+    const strategyOf = (kind: string) => (localAffinityKinds.includes(kind) ? 'local-affinity' : memberStrategy);
     const kinds = hostedKinds({
       cluster: options.cluster,
       dialect,
@@ -102,7 +103,7 @@ export class Hosting implements Role {
       ...{ dialect, remote, members },
       configured: options.lookup,
       context: {
-        ...{ system, logger, members, memberStrategy, maxActivations, idleTimeoutMs },
+        ...{ system, logger, members, strategyOf, maxActivations, idleTimeoutMs },
         activations: this.activations,
         hasOutdatedMessages: deps.suspension.hasOutdatedMessages,
         get gossip() {

@@ -107,7 +107,7 @@ export interface FinderContext {
 
 export interface IdentityLookupContext extends FinderContext {
   readonly logger: Logger;
-  readonly memberStrategy: MemberStrategy;
+  readonly strategyOf: (kind: string) => MemberStrategy;
   readonly activations: HostedActivations;
   /** Maximum number of virtual actors that this process is responsible for. */
   readonly maxActivations: number;

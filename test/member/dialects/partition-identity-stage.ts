@@ -119,7 +119,7 @@ export class Stage {
       gossip: this.board,
       hasOutdatedMessages: () => this.hasOutdatedMessages,
       linked: () => true,
-      memberStrategy,
+      strategyOf: () => memberStrategy,
       maxActivations: 100,
       idleTimeoutMs: 0,
       forget() {},

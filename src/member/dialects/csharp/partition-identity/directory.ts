@@ -29,7 +29,7 @@ export interface DirectoryDeps {
   readonly system: ActorSystem;
   readonly logger: Logger;
   readonly members: MembersView;
-  readonly memberStrategy: MemberStrategy;
+  readonly strategyOf: (kind: string) => MemberStrategy;
   readonly gossip: GossipBoard;
   readonly trustAsActor: (pid: PID) => void;
   readonly reportMalformed: (peer: string, what: string) => void;
@@ -218,7 +218,7 @@ export class Directory implements Process {
   #activatorFor(kind: string, asker: string, only?: string): string | undefined {
     const hosts = this.#topology.members.filter(({ kinds }) => kinds.includes(kind));
     if (hosts.length === 0) return undefined;
-    if (this.#deps.memberStrategy === 'local-affinity' && hosts.some((host) => memberAddress(host) === asker)) return asker;
+    if (this.#deps.strategyOf(kind) === 'local-affinity' && hosts.some((host) => memberAddress(host) === asker)) return asker;
     const turn = this.#turns.get(kind) ?? 0;
     const selected = memberAddress(hosts[turn % hosts.length]!);
     if (only === undefined || only === selected) this.#turns.set(kind, turn + 1);
