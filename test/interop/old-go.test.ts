@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { create, toBinary } from '@bufbuild/protobuf';
 import { CounterClient, FailingClient } from '../../demo/gen/hello_grain.ts';
+import { PublishRequestSchema } from '../../src/gateway/gen/nats_pb.ts';
 import type { Cluster, RunningGateway } from '../../src/index.ts';
 import { eventually, type Peer, skipWithout } from '../../src/kit/testkit/index.ts';
 import { slow } from '../gateway/demo-kinds.ts';
@@ -26,9 +28,9 @@ describe('Go code of the old generator', { skip: skipWithout('go-old', 'go-p2') 
       rig.join('old', { kinds: [slow], replies: 'envelope', types: ['hello.Add'] }),
       TestProgram.start(rig, 'actor.Hello.>'),
       rig.gateway({
-        nats: {},
+        nats: { publish: { allow: ['events.>'] } },
         http: {},
-        memberships: [rig.membership('old'), rig.membership('new')],
+        memberships: [rig.membership('old', { kinds: [{ kind: 'NewSlow', replies: 'envelope' }] }), rig.membership('new')],
         programs: [{ kind: 'Hello', in: 'old', state: { bucket: 'STATE' } }],
         federation: [
           { kind: 'Counter', from: 'old', to: ['new'] },
@@ -49,6 +51,11 @@ describe('Go code of the old generator', { skip: skipWithout('go-old', 'go-p2') 
 
   it('gets an envelope from the first call if the option says so', async () => {
     assert.deepEqual(await call(old, 'Slow', 'SleepRequest'), { type: 'hello.Empty', json: {} });
+  });
+
+  it('gets an envelope through federation if the key of the kind says so, but only for a call of a method', async () => {
+    assert.equal((await call(old, 'NewSlow', 'SleepRequest')).type, 'cluster.GrainResponse');
+    assert.equal((await call(old, 'NewSlow', 'SleepRequest', { raw: true })).type, 'hello.Empty');
   });
 
   // This peer has a later gRPC than its library needs, so its header proves nothing.
@@ -90,14 +97,16 @@ describe('Go code of the old generator', { skip: skipWithout('go-old', 'go-p2') 
       assert.ok(hasLogged(/now gets replies in an envelope.*wire\.replies/));
     });
 
+    it('gets an envelope from gateway.Nats', async () => {
+      const json = {
+        messageData: Buffer.from(toBinary(PublishRequestSchema, create(PublishRequestSchema, { subject: 'events.a' }))).toString('base64'),
+      };
+      assert.equal((await call(old, 'Nats', '', { type: 'cluster.GrainRequest', json, raw: true })).type, 'cluster.GrainResponse');
+    });
+
     it('reads the reason and the text of an error', async () => {
       const replied = program.reply('', { 'Nats-Service-Error': 'sold out', 'Nats-Service-Error-Code': '409' });
       await Promise.all([assert.rejects(call(old, 'Hello', 'HelloRequest'), /409: sold out/), replied]);
-    });
-
-    it('gets an envelope through federation, but only for a call of a method', async () => {
-      assert.equal((await call(old, 'NewSlow', 'SleepRequest')).type, 'cluster.GrainResponse');
-      assert.equal((await call(old, 'NewSlow', 'SleepRequest', { raw: true })).type, 'hello.Empty');
     });
   });
 });

@@ -11,17 +11,18 @@ type ConsulConfig = Extract<MembershipConfig['provider'], { consul: unknown }>['
 
 /** The options of `Cluster` that depend only on the configuration. */
 export function clusterOptions(
-  { cluster, lookup, memberStrategy, localAffinityKinds, wire, tls, advertise, listen }: MembershipConfig,
+  { cluster, lookup, memberStrategy, localAffinityKinds, kinds = [], wire, tls, advertise, listen }: MembershipConfig,
   limits: LimitsConfig,
   certificates: Certificates,
 ) {
+  const replies = new Map(kinds.map((entry) => [entry.kind, entry.replies]));
   return {
     cluster,
     ...(lookup === undefined ? {} : { lookup }),
     ...(memberStrategy === undefined ? {} : { memberStrategy }),
     ...(localAffinityKinds && { localAffinityKinds }),
     types: wire.types,
-    replies: wire.replies,
+    replies: (name: string) => replies.get(name) ?? wire.replies,
     idleTimeoutMs: limits.idleTimeout,
     maxActivations: limits.activations,
     remote: {

@@ -78,6 +78,7 @@ const kind = z.strictObject({
     .union([text(), z.literal(false)], { error: 'must be the name of a service, or false' })
     .describe('Service that describes the kind; false = the kind has no generated code; default: the service with the name of the kind')
     .exactOptional(),
+  replies: replyForm().describe('Replies of this kind to Go callers, if the gateway hosts it; default: wire.replies').exactOptional(),
 });
 
 const membership = z
@@ -193,8 +194,10 @@ const membership = z
     if (value.tls !== undefined && dialect.lacksTls) {
       report(['tls'], 'is not supported with dialect classic: Kotlin nodes have no TLS');
     }
-    for (const [index, entry] of (value.kinds ?? []).entries())
+    for (const [index, entry] of (value.kinds ?? []).entries()) {
       if (value.kinds?.findIndex((other) => other.kind === entry.kind) !== index) report(['kinds', index, 'kind'], 'has an earlier entry');
+      if (entry.replies !== undefined && !dialect.grain.adaptReplies) report(['kinds', index, 'replies'], 'requires dialect go');
+    }
     if (value.wire.form !== 'auto' && !dialect.hasSeveralWireForms) report(['wire', 'form'], 'requires dialect go');
     if (value.wire.replies !== 'auto' && !dialect.grain.adaptReplies) report(['wire', 'replies'], 'requires dialect go');
     if (value.advertise === undefined && ['0.0.0.0', '::'].includes(value.listen.host)) {

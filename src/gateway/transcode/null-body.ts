@@ -7,7 +7,7 @@ export const NULL_BODIES: Readonly<Record<ContentType, Uint8Array>> = {
   'application/protobuf': new Uint8Array(0),
 };
 
-/** Whether a body says that there is no output of this type. For `Value`, null is an output like any other. */
+/** Whether a body is null instead of an output of this type. For `Value`, null is an output like any other. */
 export function isNullBody(typeName: string, contentType: ContentType, body: Uint8Array): boolean {
   return body.length > 0 && typeName !== 'google.protobuf.Value' && Buffer.compare(body, NULL_BODIES[contentType]) === 0;
 }

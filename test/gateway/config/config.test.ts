@@ -396,6 +396,7 @@ describe('every error has its key and line', () => {
       /requires lookup partition-identity/,
     ],
     ['form of replies', membership('wire: { replies: envelope }'), 'memberships[0].wire.replies', 7, /requires dialect go/],
+    ['replies of a kind', membership('kinds: [{ kind: A, replies: plain }]'), 'memberships[0].kinds[0].replies', 7, /requires dialect go/],
     ['wire form', membership('wire: { form: P }'), 'memberships[0].wire.form', 7, /requires dialect go/],
     ['duplicate name', `${base}${base.split('\n').slice(1).join('\n').replace('8090', '0')}`, 'memberships[1].name', 7, /name of another/],
     [

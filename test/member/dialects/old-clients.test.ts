@@ -12,7 +12,7 @@ const [OLD, NEW] = ['grpc-go/1.59.0', 'grpc-go/1.60.1'];
 interface Situation {
   readonly userAgent: string;
   readonly form?: ReplyForm;
-  /** Who has replied with an envelope before. */
+  /** The process that has replied with an envelope before. */
   readonly oldGrainsIn?: 'caller' | 'other';
   readonly gossipKey?: string;
   readonly sender?: PID;
