@@ -5,9 +5,9 @@ const ACTOR = 'DeadLetterResponse PID PoisonPill Stop Terminated Touch Touched U
 const REMOTE = `ActorPidRequest ActorPidResponse ClientConnection ConnectRequest ConnectResponse DisconnectRequest GetProcessDiagnosticsRequest
   GetProcessDiagnosticsResponse ListProcessesRequest ListProcessesResponse MessageBatch MessageEnvelope MessageHeader RemoteMessage
   ServerConnection Unit`;
-/** Without `GrainRequest`, `GrainResponse` and `GrainErrorResponse`: callers and grains send these, and every node can read them. */
+/** Without `GrainRequest` and `GrainErrorResponse`: callers send these, and every activation can read them. */
 const CLUSTER = `Activation ActivationRequest ActivationResponse ActivationTerminated ActivationTerminating ActorStatistics ClusterIdentity
-  ClusterTopology ClusterTopologyNotification IdentityHandover IdentityHandoverAck IdentityHandoverRequest
+  ClusterTopology ClusterTopologyNotification GrainResponse IdentityHandover IdentityHandoverAck IdentityHandoverRequest
   IdentityHandoverRequest.Topology Member MemberHeartbeat PackedActivations PackedActivations.Activation PackedActivations.Kind
   ProxyActivationRequest ReadyForRebalance RebalanceCompleted RemoteIdentityHandover`;
 const GOSSIP = `GossipDeltaValue GossipDeltaValue.GossipDeltaEntry GossipKeyValue GossipMap GossipMemberState GossipRequest GossipResponse

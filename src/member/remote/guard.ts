@@ -199,7 +199,9 @@ export class WireGuard {
       return refused(`the request id is above ${MAX_REQUEST_ID}, which ends a C# node's stream`);
     }
     if (id.startsWith('guardian$')) return refused(`${excerpt(id)} is a guardian, and every message to it ends a Go process`);
-    const isSendable = !trusted && envelope.serializerId === 0 && this.#isSendable(typeName);
+    // The envelope of a reply is a framework type. Grains send it to old Go clients, and as null to C#.
+    const isGrainReply = typeName === 'cluster.GrainResponse' && sender === undefined && isPendingRequest(target);
+    const isSendable = !trusted && envelope.serializerId === 0 && (isGrainReply ? this.canRead(typeName) : this.#isSendable(typeName));
     if (!trusted) {
       const refusal = isSendable ? undefined : untrustedRefusal(typeName, envelope.serializerId);
       if (refusal !== undefined) return refusal;

@@ -57,7 +57,7 @@ export class OldClients implements ReplyAdapter {
     if (!this.#senders?.has(target) || message.serializerId !== 0) return message;
     const { typeName, data } = message;
     if (typeName === GrainErrorResponseSchema.typeName) return { typeName, data: oldError(data), serializerId: 0, trusted: false };
-    if (typeName === GRAIN_RESPONSE || isFrameworkType(typeName)) return message;
+    if (isFrameworkType(typeName)) return message;
     const envelope = toBinary(GrainResponseSchema, create(GrainResponseSchema, { messageData: data, messageTypeName: typeName }));
     return { typeName: GRAIN_RESPONSE, data: envelope, serializerId: 0, trusted: false };
   }
