@@ -10,7 +10,7 @@ const PROBES_MS = 3000;
 /** A node runs, but its version of Proto.Actor has another wire format (remote.md §10.5). */
 export class OldLibrary extends ProtogateError {
   constructor(address: string, version: string, remedy: string) {
-    super('UNREACHABLE', `${address} uses a version of Proto.Actor that is too old (${version})`, { remedy });
+    super('UNREACHABLE', `${address} uses a library that is too old (${version})`, { remedy });
   }
 }
 
@@ -35,8 +35,7 @@ export async function findOldLibrary(transport: Transport, address: string, isCs
 /** Only nodes of form L have the method `Connect`. Never rejects. */
 export async function findClassicLibrary(connection: Connection, address: string): Promise<OldLibrary | undefined> {
   if (!((await connection.call('Connect', EMPTY)) instanceof Uint8Array)) return undefined;
-  const remedy =
-    'update it (C#: 1.0.0 or later; Go: a version of 2024 or later). If it is a Kotlin node, set memberships[].dialect to classic';
+  const remedy = 'update Proto.Actor (C#: 1.0.0 or later; Go: 2024 or later). If it is a Kotlin node, set memberships[].dialect to classic';
   return new OldLibrary(address, 'C# before 0.27, or Go before 2022-04-17', remedy);
 }
 

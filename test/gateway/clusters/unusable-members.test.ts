@@ -34,7 +34,7 @@ describe('a library that is too old', { concurrency: true }, () => {
     const { id, port, address } = await startOldCsharpNode(rig);
     const service = { ID: `rc2-${id}@${address}`, Name: 'rc2', Address: '127.0.0.1', Port: port, Tags: ['Hello'], Meta: { id } };
     await fetch(`${rig.consul.url}/v1/agent/service/register`, { method: 'PUT', body: JSON.stringify(service) });
-    const words = new RegExp(`${address} uses a version of Proto.Actor that is too old \\(C# before 1.0.0-rc3\\): update`);
+    const words = new RegExp(`${address} uses a library that is too old \\(C# before 1.0.0-rc3\\): update`);
     await isNamed(rig, gateway, words);
     assert.match((await run(['init', '--consul', rig.consul.url, '--out', '-'])).stderr, words);
   });

@@ -161,7 +161,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   {
     name: 'a member has C# 1.0.0-rc2',
     code: 'PG311',
-    words: /127.0.0.1:\d+ uses a version of Proto.Actor that is too old \(C# before 1.0.0-rc3\)/,
+    words: /127.0.0.1:\d+ uses a library that is too old \(C# before 1.0.0-rc3\)/,
     build: async (system) => {
       const cluster = system.name();
       const { id, port, address } = await startOldCsharpNode(system);
