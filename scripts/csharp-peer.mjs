@@ -54,7 +54,7 @@ function compile(dotnet, readyMade = '') {
   });
 }
 
-/** Returns the folder of the ready-made program, or undefined if there is no archive. */
+/** Returns the folder of the ready-made program, or undefined without an archive. */
 async function unpackArchive() {
   const archives = resolve(root, process.env.PROTOGATE_PEERS ?? '../shared/peers');
   const suffix = `-${process.platform}-${process.arch}.tar.xz`;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { eventually, type GatewayProcess } from '../../src/kit/testkit/index.ts';
+import { eventually, type GatewayProcess, skipWithout } from '../../src/kit/testkit/index.ts';
 import { elapse } from '../elapse.ts';
 import { Load } from './federation-load.ts';
 import {
@@ -16,6 +16,7 @@ import {
   inParallel,
   leftOut,
   PATIENCE,
+  type Reply,
   tooFewClusters,
   ZOO,
 } from './hybrid-system.ts';
@@ -167,8 +168,19 @@ describe('members of different clusters', { skip: tooFewClusters }, () => {
     t.diagnostic(`removed after ${secondsUntil(removedMs)} s`);
   });
 
+  // The other tests call these kinds under other names, for which Go has no generated clients.
+  it('reply to generated clients of Go from C#', { skip: skipWithout('csharp', 'go-p2', 'go-s') }, async () => {
+    const caller = await system.joinEmptyCluster([]);
+    const call = async (kind: string, method: number, type: string) =>
+      (await caller.call<Reply>('request', { kind, identity: 'generated', method, type: `hello.${type}`, timeoutMs: 25_000 })).json;
+    await eventually(async () => assert.deepEqual(await call('Hello', 0, 'HelloRequest'), { message: 'Hello  from csharp' }), PATIENCE);
+    assert.deepEqual([await call('Counter', 1, 'Empty'), await call('Slow', 0, 'SleepRequest')], [{}, {}]);
+    assert.deepEqual(await call('Failing', 1, 'HelloRequest'), { reason: 'REFUSED', message: 'this grain refuses' });
+    await caller.stop();
+  });
+
   it('are warned if members of two clusters host the same kind', async () => {
-    const newcomer = await system.joinEmptyCluster();
+    const newcomer = await system.joinEmptyCluster(['Hello']);
     const { address } = await newcomer.ready;
     const conflict = `members of ${EMPTY_CLUSTER} also host Hello (${address})`;
     for (const gateway of gateways) {

@@ -15,7 +15,7 @@ export const CLUSTERS = [
   { name: 'go-p2', kind: 'go-p2', flags: ['--ttl', '15s'] },
 ] as const;
 
-/** A cluster without members of its own, with the language of the last cluster. The gateways offer Hello there. */
+/** A cluster without members of its own, with the language of the last cluster. The gateways offer the kinds of the first one there. */
 export const EMPTY_CLUSTER = 'empty';
 
 export const PATIENCE = { timeoutMs: 60_000 };
@@ -141,10 +141,10 @@ export class HybridSystem {
     return (await Promise.all(lists)).filter(Boolean).length;
   }
 
-  /** Starts a member in the empty cluster. It hosts Hello, which the gateways offer there. */
-  joinEmptyCluster(): Promise<Peer> {
+  /** Starts a member in the empty cluster. */
+  joinEmptyCluster(kinds: readonly string[]): Promise<Peer> {
     const { kind, flags } = available.at(-1)!;
-    return this.#rig.peer(kind, EMPTY_CLUSTER, { kinds: ['Hello'], flags });
+    return this.#rig.peer(kind, EMPTY_CLUSTER, { kinds, flags });
   }
 
   close(): Promise<void> {
@@ -164,7 +164,7 @@ export class HybridSystem {
       http: {},
       federation: [
         ...names.flatMap((from) => KINDS.map((kind) => ({ kind, from, to: names.filter((name) => name !== from), as: `${from}.${kind}` }))),
-        { kind: 'Hello', from: first.name, to: [EMPTY_CLUSTER], as: 'Hello' },
+        ...KINDS.map((kind) => ({ kind, from: first.name, to: [EMPTY_CLUSTER], as: kind })),
         ...hostedZoo.map(({ service, home }) => ({ kind: service, from: home, to: names.filter((name) => name !== home) })),
       ],
       // Each direction has its own topic. Otherwise the messages would loop.
