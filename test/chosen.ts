@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 /**
- * Chooses the values for this run, if the tests with the other values only make the same checks with a similar peer or setting. Only a
+ * Chooses the values for this run, if the tests with the other values make similar checks, and all of them would take too long. Only a
  * complete run of `npm test` chooses: it sets TEST_SEED. Without this variable, other runs use all values.
  * @returns a function that returns the value for the `skip` option of a test: false, or why the value was left out
  */
@@ -14,5 +14,5 @@ export function chooseSome<T>(count: number, values: readonly T[]): (value: unkn
   return (value) =>
     values.includes(value as T) &&
     !chosen.has(value as T) &&
-    `checks the same as another test; TEST_SEED=${seed} has chosen ${[...chosen].join(', ')}`;
+    `other runs have this variant; TEST_SEED=${seed} has chosen ${[...chosen].join(', ')}`;
 }

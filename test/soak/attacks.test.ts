@@ -9,6 +9,7 @@ import { programInCheckout } from '../../src/kit/testkit/programs.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 import { attacks, type MemberRow } from './attacks.ts';
+import { leftOutSoak } from './short-runs.ts';
 
 const SECONDS = Math.min(Number(process.env['SOAK_SECONDS'] ?? 8), 60);
 const NAMES = process.env['SOAK_ATTACKS']?.split(',') ?? Object.keys(attacks);
@@ -18,7 +19,9 @@ const MAX_GROWTH = 300 * 1024 ** 2;
 const MAX_STOP_SECONDS = 5;
 const KINDS = ['csharp', 'go-s'] as const;
 
-it(`all normal calls succeed during ${SECONDS} s of attacks`, { skip: skipWithout(...KINDS) }, async (context) => {
+it(`all normal calls succeed during ${SECONDS} s of attacks`, {
+  skip: skipWithout(...KINDS) || leftOutSoak('attacks'),
+}, async (context) => {
   const rig = await Rig.forTest(context);
   const { server, nats } = rig;
   await Promise.all(KINDS.map((kind) => rig.peer(kind, kind, { kinds: kind === 'csharp' ? ['Hello', 'Counter', 'Failing'] : ['Hello'] })));

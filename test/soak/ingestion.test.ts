@@ -7,6 +7,7 @@ import { elapse } from '../elapse.ts';
 import type { TestConfig } from '../gateway/in-process.ts';
 import { Rig } from '../gateway/rig.ts';
 import { openStore, readLedger } from './ledger.ts';
+import { leftOutSoak } from './short-runs.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
 const MESSAGES = IS_SOAK ? 100_000 : 1500;
@@ -19,7 +20,7 @@ const MIN_KILLS = 3;
 const IN_FLIGHT = 256;
 const TIMEOUT = { timeoutMs: IS_SOAK ? 3_600_000 : 300_000, everyMs: 100 };
 
-describe('a JetStream stream with a route to virtual actors', () => {
+describe('a JetStream stream with a route to virtual actors', { skip: leftOutSoak('ingestion') }, () => {
   it(`delivers ${MESSAGES} messages for ${KEYS} keys once and in order, while the processes are killed one after the other`, async (context) => {
     const rig = await Rig.forTest(context, { jetStream: true });
     const { server } = rig;

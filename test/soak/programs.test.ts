@@ -9,6 +9,7 @@ import { programInCheckout } from '../../src/kit/testkit/programs.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
 import { addressesIn } from '../interop/hybrid-system.ts';
+import { leftOutSoak } from './short-runs.ts';
 
 const IS_SOAK = process.env['SOAK_SECONDS'] !== undefined;
 const [CALLS, IDENTITIES] = IS_SOAK ? [100_000, 1000] : [1000, 10];
@@ -34,7 +35,7 @@ async function callFrom(peer: Peer, kind: string, identity: number): Promise<Res
 }
 
 it(`a program handles ${CALLS} calls of ${IDENTITIES} identities while processes are killed`, {
-  skip: skipWithout('csharp', 'go-s'),
+  skip: skipWithout('csharp', 'go-s') || leftOutSoak('programs'),
 }, async (t) => {
   const rig = await Rig.forTest(t, { jetStream: true });
   const { server, nats } = rig;

@@ -7,6 +7,7 @@ import { headers } from 'nats';
 import { availablePeers, type Peer, type PeerKind } from '../../src/kit/testkit/index.ts';
 import { elapse } from '../elapse.ts';
 import { Rig } from '../gateway/rig.ts';
+import { leftOutSoak } from './short-runs.ts';
 
 const SECONDS = Number(process.env['SOAK_SECONDS'] ?? 8);
 const REQUESTS_PER_SECOND = 300;
@@ -20,7 +21,7 @@ interface MemberRow {
   readonly self: boolean;
 }
 
-describe('a gateway stays a member and replies to all requests', () => {
+describe('a gateway stays a member and replies to all requests', { skip: leftOutSoak('soak') }, () => {
   const present = availablePeers().filter((peer) => peer.absent === undefined);
   for (const { kind, absent } of availablePeers()) if (absent !== undefined) it(`not available: ${kind}`, { skip: absent }, () => {});
 

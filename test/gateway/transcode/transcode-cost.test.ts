@@ -1,4 +1,5 @@
 // @background
+
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Packr } from 'msgpackr';
@@ -8,6 +9,7 @@ import type { RouteConfig } from '../../../src/gateway/config/index.ts';
 import { compileRoute } from '../../../src/gateway/routes/index.ts';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { Transcoder } from '../../../src/gateway/transcode/transcode.ts';
+import { chooseSome } from '../../chosen.ts';
 import { assertSimilarCost, collidingNumbers, timeOf } from '../../cost.ts';
 import { withFolder } from '../schemas/shop.ts';
 
@@ -178,6 +180,9 @@ const schemas = withFolder({ 'all.proto': PROTO }, (folder) => Schemas.load([fol
 const transcoder = new Transcoder({ current: schemas });
 const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: 'bigint', mapsAsObjects: true });
 
+const isOtherThird = chooseSome(1, [0, 1, 2]);
+const someOf = <T>(bodies: readonly T[]) => bodies.filter((_, index) => !isOtherThird(index % 3));
+
 describe('CPU time of a large body', () => {
   const reading = (form: ContentType, body: Uint8Array) => () => transcoder.toProtobuf('All', form, body);
   const { callOf } = compileRoute({
@@ -190,7 +195,7 @@ describe('CPU time of a large body', () => {
   const routing = (form: ContentType, data: Uint8Array) => () => callOf({ subject: 'a.b', data }, { ...NO_HEADERS, contentType: form });
 
   const readingAll = (form: ContentType, bodies: Readonly<Record<string, Uint8Array>>) =>
-    Object.entries(bodies).map(([name, body]) => [name, reading(form, body)] as const);
+    someOf(Object.entries(bodies)).map(([name, body]) => [name, reading(form, body)] as const);
   const mapped = (texts: Readonly<Record<string, string>>, write: (text: string) => Uint8Array) =>
     Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, write(text)]));
 
@@ -216,7 +221,9 @@ describe('CPU time of a large body', () => {
     const bodies = Object.fromEntries(parts) as Record<string, Buffer>;
     const ordinary = transcoder.toProtobuf('All', JSON_TYPE, Buffer.from(ORDINARY));
     for (const form of [JSON_TYPE, MSGPACK] as const) {
-      const answers = Object.entries(bodies).map(([name, body]) => [name, () => transcoder.fromProtobuf('All', form, body)] as const);
+      const answers = someOf(Object.entries(bodies)).map(
+        ([name, body]) => [name, () => transcoder.fromProtobuf('All', form, body)] as const,
+      );
       // The ordinary body is read three times, because its protobuf has only a third of the size of the others.
       assertSimilarCost(() => [1, 2, 3].map(() => transcoder.fromProtobuf('All', form, ordinary)), answers);
     }
@@ -259,7 +266,7 @@ describe('CPU time of a large body', () => {
   it('is similar if a route reads and rewrites the body', () => {
     const named = (text: string) => Buffer.from(text.replace('{', '{"string":"id",'));
     const texts = { ...LONG_VALUES, ...MANY_VALUES };
-    const others = Object.entries(texts).map(([name, text]) => [name, routing(JSON_TYPE, named(text))] as const);
+    const others = someOf(Object.entries(texts)).map(([name, text]) => [name, routing(JSON_TYPE, named(text))] as const);
     assertSimilarCost(routing(JSON_TYPE, named(ORDINARY)), others);
     assertSimilarCost(routing(MSGPACK, packr.pack(JSON.parse(named(ORDINARY).toString()))), [
       ['empty messages', routing(MSGPACK, packr.pack({ string: 'a', alls: Array.from({ length: 60_000 }, () => ({})) }))],

@@ -45,19 +45,23 @@ export function committedResults(): readonly PeerSummary[] {
   return JSON.parse(readFileSync(RESULTS_FILE, 'utf8')) as readonly PeerSummary[];
 }
 
-const SCENARIOS = readScenarios();
+export const SCENARIOS = readScenarios();
 
 /** C# fails this case in about one of five runs (cluster.md §2.4), so the table cannot show a result. */
 const RANDOM_IN_CSHARP = 'cluster/2.4/same-address';
 
-/** Runs all cases against a peer. */
+/** The topics of the cases. */
+export const TOPICS = [...new Set(SCENARIOS.map(({ topic }) => topic))];
+
+/** Runs the cases of these topics against a peer. */
 export async function testPeer(
   { name, kind, args, expected, clusterOnly }: TestedPeer,
   consulUrl: string,
+  topics = TOPICS,
 ): Promise<{ report: Report; summary: PeerSummary }> {
   const [program, ...rest] = peerCommand(kind);
   const report = await runSession(new ProgramTarget({ program, args: [...rest, ...args], consulUrl }), {
-    scenarios: SCENARIOS.filter(({ node }) => !clusterOnly || node === 'member'),
+    scenarios: SCENARIOS.filter(({ node, topic }) => topics.includes(topic) && (!clusterOnly || node === 'member')),
     destructive: true,
     strict: true,
     expected: () => ExpectedFailures.read(`${EXPECTED}/${expected}.txt`),

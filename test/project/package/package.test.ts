@@ -8,10 +8,15 @@ import { promisify } from 'node:util';
 import { PACKAGE_FOLDER } from '../../../src/common/package.ts';
 import { VERSION } from '../../../src/common/version.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
+import { chooseSome } from '../../chosen.ts';
 import { testExamples } from './examples.ts';
 import { testFrameworks } from './frameworks.ts';
 import { ProjectWithPackage } from './installed-package.ts';
 import { COMPILER_OPTIONS, USES_ORDERS } from './typescript-project.ts';
+
+/** The two most expensive groups of tests. */
+const leftOut = chooseSome(1, ['examples', 'projects']);
+const PROJECTS = { skip: leftOut('projects') };
 
 describe('the package that npm pack creates', () => {
   let project: ProjectWithPackage;
@@ -129,7 +134,7 @@ describe('the package that npm pack creates', () => {
       project.write(`${folder}/use.ts`, USES_ORDERS);
     };
 
-    it('compiles in a TypeScript project', () => {
+    it('compiles in a TypeScript project', PROJECTS, () => {
       project.write('grains.ts', grains('gen-ts', 'ts'));
       project.write('compiled.ts', grains('gen-js', 'js').replace('{ name }', '{ name }: { name: string }'));
       writeOrders('orders');
@@ -145,9 +150,9 @@ describe('the package that npm pack creates', () => {
       );
     });
 
-    it('runs the examples in the pages about virtual actors', (context) => testExamples(context, project));
+    it('runs the examples in the pages about virtual actors', { skip: leftOut('examples') }, (context) => testExamples(context, project));
 
-    it('compiles in a CommonJS project, and exports all types that users need', () => {
+    it('compiles in a CommonJS project, and exports all types that users need', PROJECTS, () => {
       writeOrders('commonjs');
       project.write('commonjs/types.ts', TYPES);
       project.write('commonjs/package.json', '{ "type": "commonjs" }');
@@ -163,7 +168,7 @@ describe('the package that npm pack creates', () => {
       project.node('node_modules/typescript/bin/tsc', '-p', 'shop');
     });
 
-    it('hosts a module without a TypeScript loader', () => {
+    it('hosts a module without a TypeScript loader', PROJECTS, () => {
       // Node.js 20 cannot run TypeScript.
       const language = 'typescript' in process.features && process.features.typescript ? 'ts' : 'js';
       project.write(`hosted.${language}`, grains(`gen-${language}`, language));
@@ -171,13 +176,13 @@ describe('the package that npm pack creates', () => {
       assert.equal(project.node('host.js').trim(), '{"message":"Hello you"}');
     });
 
-    it('explains what to do if Node.js cannot run a TypeScript module', () => {
+    it('explains what to do if Node.js cannot run a TypeScript module', PROJECTS, () => {
       project.write('wrong.ts', grains('gen-ts', 'js'));
       project.write('gateway.yaml', gatewayWith('./wrong.ts'));
       assert.throws(() => project.protogate('up', '-c', 'gateway.yaml'), /use Node\.js 22\.18 or later|--import-extension ts/);
     });
 
-    it('rejects a hosted module that uses another copy of protogate, and reports both paths', () => {
+    it('rejects a hosted module that uses another copy of protogate, and reports both paths', PROJECTS, () => {
       const other = join(project.folder, 'global/protogate');
       cpSync(project.package, other, { recursive: true });
       project.write('other.js', `export { Started } from 'protogate'; export const kinds = [];`);

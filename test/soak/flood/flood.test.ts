@@ -15,6 +15,7 @@ import { MAX_NAME_BYTES } from '../../../src/member/wire/limits.ts';
 import { chooseSome } from '../../chosen.ts';
 import { elapse } from '../../elapse.ts';
 import { Rig } from '../../gateway/rig.ts';
+import { leftOutSoak } from '../short-runs.ts';
 import { CALL_PARTS, callOverHttp, callOverNats } from './callers.ts';
 import { fieldsOf, send } from './frames.ts';
 import { readLeftOvers } from './left-over.ts';
@@ -80,7 +81,7 @@ interface Port {
   targets(): Promise<readonly string[]>;
 }
 
-it('no message type fills the memory or the log, or stops the event loop', async (context) => {
+it('no message type fills the memory or the log, or stops the event loop', { skip: leftOutSoak('flood') }, async (context) => {
   const [rig, port] = await Promise.all([Rig.forTest(context), freePort()]);
   const { consul, nats } = rig;
   process.env['FLOOD_PORT'] = String(port);
