@@ -19,6 +19,7 @@ import { EXIT, Exit, UsageError } from './exit.ts';
 import { findSchemas } from './init/find-schemas.ts';
 import { type FirstMembership, firstConfig, offersBetween } from './init/first-config.ts';
 import { replacedAddresses } from './init/replaced-addresses.ts';
+import { undescribedKinds } from './init/undescribed-kinds.ts';
 import { collect, DEFAULT_CONFIG, parseConsulUrl } from './options.ts';
 import { tableFor } from './table.ts';
 
@@ -78,7 +79,8 @@ async function init({ consul, schemas: named, include, out, force, json }: InitO
   }
   const hosted = memberships.flatMap(({ kinds }) => kinds);
   const { paths, notes: schemaNotes } = named.length > 0 ? { paths: named, notes: [] } : findSchemas(hosted, include);
-  const schemas = Schemas.load(paths, undefined, include);
+  const settings = { memberships: memberships.map(({ name, dialect }) => ({ name, dialect })) };
+  const schemas = Schemas.load(paths, undefined, include).withHosted([], settings);
   const http = await ports.addressFor('http', LOOPBACK, HTTP_PORT);
   const text = firstConfig({
     memberships,
@@ -93,13 +95,21 @@ async function init({ consul, schemas: named, include, out, force, json }: InitO
   if (out === '-') context.stdout.write(text);
   // A template must not replace the configuration of a gateway, for example while Consul is restarted.
   else if (!(isTemplate && isReplaced)) writeFileSync(out, text, { flag: force ? 'w' : 'wx' });
-  const { offered: federation } = offersBetween(memberships, schemas);
+  const { offered: federation, later } = offersBetween(memberships, schemas);
   const notes = [
     ...schemaNotes.map((note) => printable(note)),
     ...(await Promise.all(clusters.map(oldLibraryIn))).flat(),
     ...ignored.map((name) => `Ignored the Consul service ${printable(name)}: a configuration cannot contain this name.`),
     ...(http === `${LOOPBACK}:${HTTP_PORT}` || replaced.has('http') ? [] : [`Port ${HTTP_PORT} is in use, so http.listen is ${http}.`]),
     ...federation.map(({ kind, from, to, as }) => `Members of ${to.join(' and ')} can call ${kind} of ${from}${as ? ` as ${as}` : ''}.`),
+    ...later.map(
+      ({ kind, from }) => `${kind} of ${from} is not offered to other clusters, because no single service in the schemas describes it.`,
+    ),
+    ...memberships.flatMap((membership) =>
+      undescribedKinds(membership, schemas).suggestions.map(
+        ({ question, key }) => `${membership.name}: ${question} See \`${key}\` in the file.`,
+      ),
+    ),
   ];
   const report = out === '-' ? context.stderr : context.stdout;
   const problem = found instanceof Error ? found.message : `no members of Proto.Actor clusters in Consul at ${url}`;

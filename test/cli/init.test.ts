@@ -18,6 +18,7 @@ import type { DialectName } from '../../src/member/dialects/index.ts';
 import { findClusters } from '../../src/member/providers/consul/clusters.ts';
 import { consul } from '../../src/member/providers/consul/index.ts';
 import { elapse } from '../elapse.ts';
+import { withFolder } from '../gateway/schemas/shop.ts';
 import { run } from './run.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'protogate-init-'));
@@ -51,6 +52,27 @@ it('writes names in one line, and not as references to environment variables', (
   assert.doesNotMatch(text, /^ *host:/m);
   assert.equal(parse(text).memberships[0].cluster, `$\${HOME}${odd}`);
   assert.equal(parse(text).federation[0].kind, odd);
+});
+
+it('says that kinds are plain actors if the schemas have no service, and lets the user confirm their types', () => {
+  const membership = (dialect: DialectName) => ({
+    name: dialect,
+    dialect,
+    cluster: dialect,
+    listen: '127.0.0.1:1',
+    kinds: [`${dialect}Chat`],
+  });
+  const text = withFolder({ 'chat.proto': 'syntax = "proto3"; package chat; message Say {} message Said {}' }, (schemas) =>
+    firstConfig({
+      ...{ memberships: [membership('go'), membership('csharp')], isTemplate: false, nats: undefined, schemaPaths: [] },
+      ...{ consul: { url: 'http://127.0.0.1:1', hasToken: false }, http: '127.0.0.1:2', schemas: Schemas.load([schemas]) },
+    }),
+  );
+  const { memberships, federation } = parse(text);
+  assert.deepEqual([memberships[1].kinds, memberships[0].wire], [[{ kind: 'csharpChat', service: false }], undefined]);
+  assert.equal(federation.length, 2);
+  const confirmed = parse(text.replaceAll('# wire:', 'wire:')).memberships;
+  assert.deepEqual([confirmed[0].wire, confirmed[1].wire], [{ types: ['chat.Say'] }, undefined]);
 });
 
 it('asks for at most 50 services at the same time, because Consul limits the connections', async (t) => {

@@ -1,9 +1,10 @@
 import { stringify } from 'yaml';
 import { printable } from '../../common/output.ts';
-import { findSchemaConflicts } from '../../gateway/checks/schemas.ts';
+import { findFederationSchemaProblems, offeredName } from '../../gateway/checks/federation.ts';
 import { shortNameOf } from '../../gateway/schemas/schema-source.ts';
 import type { Schemas } from '../../gateway/schemas/schemas.ts';
 import { type DialectName, dialects } from '../../member/dialects/index.ts';
+import { type UndescribedKinds, undescribedKinds } from './undescribed-kinds.ts';
 
 /** A cluster to join. */
 export interface FirstMembership {
@@ -58,13 +59,14 @@ export function firstConfig({ memberships, isTemplate, consul, http, nats, schem
     '# Written by `protogate init`. `protogate up` starts the gateway, `protogate config check` finds mistakes.',
     '',
     'memberships: # the clusters to join',
-    ...memberships.flatMap(({ name, dialect, cluster, listen, kinds }) => [
+    ...memberships.flatMap(({ name, dialect, cluster, listen, kinds }, index) => [
       ...(isTemplate ? TEMPLATE_COMMENT : [`  # hosts ${printable(kinds.join(', ')) || 'no kinds'}`]),
       `  - name: ${flow(name)}`,
       `    dialect: ${dialect}`,
       `    cluster: ${flow(cluster)}`,
       `    listen: ${flow(listen)} # the members must be able to reach this address`,
       `    provider: { consul: { url: ${flow(consul.url)}${token} } }`,
+      ...linesOf(undescribedKinds(memberships[index]!, schemas)),
     ]),
     '',
     '# The API for NATS clients',
@@ -97,8 +99,7 @@ function federationOf(memberships: readonly FirstMembership[], schemas: Schemas)
         const free: string[] = [];
         const renamed: string[] = [];
         for (const { name, dialect } of memberships.filter((other) => other.name !== from)) {
-          const service = schemas.findService(kind);
-          const offered = `${name}/${service === undefined ? kind : dialects[dialect].grain.kindNameOf(service.name)}`;
+          const offered = `${name}/${offeredName({ kind }, schemas.serviceOf(kind, from), dialects[dialect])}`;
           (taken.has(offered) ? renamed : free).push(name);
           taken.add(offered);
         }
@@ -112,8 +113,16 @@ function federationOf(memberships: readonly FirstMembership[], schemas: Schemas)
 
 /** Whether the gateway would not start with this entry, because no schema describes the kind. */
 function needsSchema(entry: Entry, memberships: readonly FirstMembership[], schemas: Schemas): boolean {
-  const config = { routes: [], streams: [], access: [], federation: [{ ...entry, timeout: 0 }], memberships };
-  return findSchemaConflicts(config as unknown as Parameters<typeof findSchemaConflicts>[0], schemas).length > 0;
+  const written = memberships.map((each) => ({ ...each, kinds: undescribedKinds(each, schemas).kinds }));
+  const config = { federation: [{ ...entry, timeout: 0 }], memberships: written };
+  return findFederationSchemaProblems(config, schemas.withHosted([], config)).length > 0;
+}
+
+function linesOf({ kinds, suggestions }: UndescribedKinds): readonly string[] {
+  return [
+    ...(kinds.length > 0 ? [`    kinds: ${flow(kinds)} # plain actors: the schemas have no service`] : []),
+    ...suggestions.flatMap(({ question, key, value }) => [`    # ${printable(question)}`, `    # ${key}: ${flow(value)}`]),
+  ];
 }
 
 /** A value in one line of YAML. Names from Consul can contain line breaks, and `${…}` that must not be replaced by environment variables. */

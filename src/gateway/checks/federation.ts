@@ -1,8 +1,9 @@
-import { withRemedy } from '../../common/problem.ts';
-import { dialects, isClusterDialect } from '../../member/dialects/index.ts';
+import { type Problem, withRemedy } from '../../common/problem.ts';
+import { type Dialect, dialects, isClusterDialect } from '../../member/dialects/index.ts';
 import { type ConfigProblem, inEach } from '../config/problem.ts';
 import type { FederationConfig } from '../config/schema.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
+import type { KindSettings, SchemaService } from '../schemas/kind-services.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import { findSharedArgument } from '../schemas/shared-argument.ts';
 import { type Memberships, memberTtlProblem, unknownMembership, whyOnlyClient } from './memberships.ts';
@@ -28,9 +29,15 @@ export function findFederationProblems(config: Federation): ConfigProblem[] {
 }
 
 /** Finds kinds that cannot be offered to other clusters with these schemas. */
-export function findFederationSchemaProblems({ federation, memberships }: Federation, schemas: Schemas): ConfigProblem[] {
+export function findFederationSchemaProblems(
+  { federation, memberships }: Pick<Federation, 'federation'> & Pick<KindSettings, 'memberships'>,
+  schemas: Schemas,
+): ConfigProblem[] {
   const dialectOf = (membership: string) => dialects[memberships.find(({ name }) => name === membership)!.dialect];
-  return inEach('federation', federation, ({ kind, from, to }) => {
+  const nameIn = (target: string, entry: FederationConfig) =>
+    offeredName(entry, schemas.serviceOf(entry.kind, entry.from), dialectOf(target));
+  return inEach('federation', federation, function* (entry, index): Iterable<ConfigProblem> {
+    const { kind, from, to } = entry;
     const [home, callers] = [dialectOf(from), to.map(dialectOf)];
     const hasKotlin = [home, ...callers].some((dialect) => !isClusterDialect(dialect));
     // Go members do not send the type of the argument.
@@ -38,8 +45,26 @@ export function findFederationSchemaProblems({ federation, memberships }: Federa
     const problem =
       (needsSchema ? findKindProblem(kind, from, schemas) : undefined) ??
       (hasKotlin ? findSharedArgument(schemas.serviceOf(kind, from)) : undefined);
-    return problem === undefined ? [] : [{ key: 'kind', ...problem }];
+    if (problem !== undefined) yield { key: 'kind', ...problem };
+    for (const target of to) {
+      const name = nameIn(target, entry);
+      if (federation.slice(0, index).some((earlier) => earlier.to.includes(target) && nameIn(target, earlier) === name))
+        yield { key: 'as', ...offeredTwice(name, target) };
+    }
   });
+}
+
+/** The name with which members of another cluster call a kind: by default, the one that their generated clients use. */
+export function offeredName(
+  { kind, as }: Pick<FederationConfig, 'kind' | 'as'>,
+  service: SchemaService | undefined,
+  callers: Dialect,
+): string {
+  return as ?? (service === undefined ? kind : callers.grain.kindNameOf(service.name));
+}
+
+function offeredTwice(name: string, target: string): Problem {
+  return withRemedy(`${name} is already offered in ${target} by another entry`, 'choose another name with as');
 }
 
 /** The keys are relative to the entry. */
@@ -59,10 +84,8 @@ export function* problemsOfEntry(index: number, { federation: entries, membershi
     const reasonForClient = whyOnlyClient(membership);
     if (reasonForClient !== undefined)
       yield { key: 'to', message: `${target} cannot get ${name}, because this gateway is only a client there (${reasonForClient})` };
-    if (entries.slice(0, index).some((earlier) => isOfferedIn(target, name, earlier))) {
-      const summary = `${name} is already offered in ${target} by another entry`;
-      yield { key: name === kind ? 'kind' : 'as', ...withRemedy(summary, 'choose another name with as') };
-    }
+    if (entries.slice(0, index).some((earlier) => isOfferedIn(target, name, earlier)))
+      yield { key: name === kind ? 'kind' : 'as', ...offeredTwice(name, target) };
     const message = memberTtlProblem(membership);
     if (message !== undefined) yield { key: 'to', message };
   }

@@ -53,10 +53,7 @@ export class UnhostedKinds {
   /** Whether neither a member nor a schema has the kind. False while this is not known. */
   #isUnknown(named: NamedKind): boolean {
     if (this.#schemas.incomplete || this.#catalog.candidates(named.membership).some(({ cluster }) => !cluster.joined)) return false;
-    return (
-      this.#schemas.current.serviceOf(named.kind, named.membership) === undefined &&
-      this.#catalog.named(named.kind, named.membership).length === 0
-    );
+    return this.#schemas.current.findService(named.kind) === undefined && this.#catalog.named(named.kind, named.membership).length === 0;
   }
 
   #hosts(name: string, { kind }: NamedKind): boolean {

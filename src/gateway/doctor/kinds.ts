@@ -2,11 +2,11 @@ import { toError } from '../../common/errors.ts';
 import { prefixed } from '../../common/problem.ts';
 import { hasActor } from '../../member/cluster/liveness/probe.ts';
 import { isClusterDialect, lookupError } from '../../member/dialects/index.ts';
-import { keyOf } from '../checks/federation.ts';
+import { keyOf, offeredName } from '../checks/federation.ts';
 import type { Membership } from '../clusters/membership.ts';
 import { UnhostedKinds } from '../clusters/unhosted-kinds.ts';
 import { HomeKind } from '../federation/home-kind.ts';
-import { conflictingMembers, describeConflict, offeredName } from '../federation/offer.ts';
+import { conflictingMembers, describeConflict } from '../federation/offer.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { listed, problemIn } from './finding.ts';
@@ -120,11 +120,12 @@ function checkFederation(subject: Subject): readonly Finding[] {
       return [problemIn(unhosted, `correct ${key}.kind, or start the members that host it`)];
     }
     const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, entry.from, schemas.current);
-    if (problem !== undefined) return [problemIn(prefixed(`${key}: `, problem))];
+    // The configuration is refused if the calls cannot work without a schema.
+    if (problem !== undefined) return [{ ...problemIn(prefixed(`${key}: `, problem)), status: 'warning' }];
     return entry.to.map((target): Finding => {
       const { cluster, dialect } = catalog.membership(target);
       if (!cluster.joined) return unknown(catalog.membership(target));
-      const offer = { home, homeCluster: from.clusterName, membership: target, name: offeredName(entry, home, dialect) };
+      const offer = { home, homeCluster: from.clusterName, membership: target, name: offeredName(entry, home.service, dialect) };
       const conflicts = conflictingMembers(offer, cluster.members);
       if (conflicts.length > 0) return problemIn(describeConflict(offer, conflicts));
       const title = `members of ${target} can call ${fullName} of ${from.name} with the name ${offer.name}`;

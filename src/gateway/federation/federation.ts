@@ -3,14 +3,14 @@ import type { ClusterKind, Member } from '../../member/cluster/index.ts';
 import { deduplicationWindowMs } from '../api/call-timeout.ts';
 import { CallCapacity } from '../calls/call-capacity.ts';
 import { CallPath } from '../calls/call-path.ts';
-import { keyOf } from '../checks/federation.ts';
+import { keyOf, offeredName } from '../checks/federation.ts';
 import type { KindSource, Need, SourceContext } from '../clusters/kind-source.ts';
 import { offerMarker } from '../clusters/markers.ts';
 import type { Membership } from '../clusters/membership.ts';
 import { ConfigError, type FederationConfig } from '../config/index.ts';
 import { FederatedActor, type OfferedKind } from './federated-actor.ts';
 import { HomeKind } from './home-kind.ts';
-import { describeConflict, describeLeft, gatewaysOf, hostsOf, type Offer, offeredName } from './offer.ts';
+import { describeConflict, describeLeft, gatewaysOf, hostsOf, type Offer } from './offer.ts';
 import { OfferWatch } from './offer-watch.ts';
 import { Translation } from './translation.ts';
 
@@ -109,7 +109,7 @@ export class Federation implements KindSource {
         timeoutMs: entry.timeout,
         resend: entry.resend ?? true,
       };
-      const name = offeredName(entry, home, to.dialect);
+      const name = offeredName(entry, home.service, to.dialect);
       const kind: ClusterKind = {
         names: name,
         idleTimeoutMs: IDLE_TIMEOUT_MS,

@@ -46,11 +46,6 @@ export class HomeKind {
     return this.#schemas.current.serviceOf(this.name, this.membership.name);
   }
 
-  /** `service`, unless the kind has a name of its own. */
-  get generatedFrom(): SchemaService | undefined {
-    return this.#schemas.current.kinds.named(this.name).find((named) => named === this.service);
-  }
-
   /** The name that the members of the home cluster use. Undefined if none of them hosts the kind. */
   get fullName(): string | undefined {
     const { kinds, cluster } = this.membership;

@@ -1,10 +1,8 @@
 import { type Problem, withRemedy } from '../../common/problem.ts';
 import { addressOf, type ClusterKind, type Member } from '../../member/cluster/index.ts';
-import type { Dialect } from '../../member/dialects/index.ts';
 import type { CallPath } from '../calls/call-path.ts';
 import type { KindOffer } from '../clusters/kind-source.ts';
 import { homeClusterOf } from '../clusters/markers.ts';
-import type { FederationConfig } from '../config/index.ts';
 import type { HomeKind } from './home-kind.ts';
 
 /** One kind that members of another cluster can call. */
@@ -21,11 +19,6 @@ export interface Offer extends KindOffer {
    * - `left`: this process cannot reach the home cluster, and leaves the kind to other gateways
    */
   notHosted: 'withheld' | 'left' | undefined;
-}
-
-/** The name with which members of another cluster call a kind. */
-export function offeredName({ kind, as }: FederationConfig, { generatedFrom }: HomeKind, callers: Dialect): string {
-  return as ?? (generatedFrom === undefined ? kind : callers.grain.kindNameOf(generatedFrom.name));
 }
 
 /** Members that host the kind themselves, or that forward its calls to another cluster. */

@@ -36,10 +36,13 @@ const NONE: readonly SchemaService[] = [];
  * 3. The kind has the full name of a service.
  * 4. The kind has the short name of a service, or the name that the Go generator gives it. If there are several in a Go cluster, only those
  *    with the option `go_package` count, because the Go generator needs it.
+ * 5. The kind differs from the short name of a service only in case and separators, like `order-book` from `OrderBook`.
  */
 export class KindServices {
   /** Rules 3 and 4, without the option. */
   readonly #named: ByKind = new Map();
+  /** Rule 5: see `lettersOf`. */
+  readonly #similar: ByKind = new Map();
   /** By membership: the kinds that have another service there than in `#named`. */
   readonly #decided = new Map<string, ByKind>();
 
@@ -47,6 +50,7 @@ export class KindServices {
     const named = this.#named;
     for (const { service } of known)
       for (const name of new Set([shortNameOf(service.name), dialects.go.grain.kindNameOf(service.name)])) add(named, name, service);
+    for (const { service } of known) add(this.#similar, lettersOf(shortNameOf(service.name)), service);
     // A Go cluster calls a hosted kind by its short name, so a service without a package must not hide it.
     const hostedNames = new Set(
       known.flatMap(({ service: { name }, isHosted }) => (isHosted && name.includes('.') ? shortNameOf(name) : [])),
@@ -64,7 +68,7 @@ export class KindServices {
     }
   }
 
-  /** Every name that a kind with a service can have. */
+  /** The names of the kinds that have a service, except by rule 5. */
   get kinds(): ReadonlySet<string> {
     return new Set([this.#named, ...this.#decided.values()].flatMap((byKind) => [...byKind.keys()]));
   }
@@ -76,14 +80,18 @@ export class KindServices {
 
   /** The services that can describe a kind. @param membership undefined if each can host it */
   of(kind: string, membership: string | undefined): readonly SchemaService[] {
-    if (membership !== undefined) return this.#decided.get(membership)?.get(kind) ?? this.named(kind);
+    if (membership !== undefined) return this.#decided.get(membership)?.get(kind) ?? this.#guess(kind);
     const decided = [...this.#decided.values()].filter((byKind) => byKind.has(kind));
-    return decided.length === 0 ? this.named(kind) : [...new Set(decided.flatMap((byKind) => byKind.get(kind)!))];
+    return decided.length === 0 ? this.#guess(kind) : [...new Set(decided.flatMap((byKind) => byKind.get(kind)!))];
   }
 
   /** Whether the configuration says that no service describes the kind. @param membership undefined: in any */
   isPlain(kind: string, membership: string | undefined): boolean {
     return [...this.#decided].some(([name, byKind]) => name === (membership ?? name) && byKind.get(kind) === NONE);
+  }
+
+  #guess(kind: string): readonly SchemaService[] {
+    return this.#named.get(kind) ?? this.#similar.get(lettersOf(kind)) ?? NONE;
   }
 
   #declaredIn(
@@ -99,6 +107,10 @@ export class KindServices {
       if (service !== undefined) declared.set(kind, service === false ? NONE : [...this.named(service)]);
     return declared;
   }
+}
+
+function lettersOf(name: string): string {
+  return name.replaceAll(/[-_]/g, '').toLowerCase();
 }
 
 function add(byKind: ByKind, kind: string, service: SchemaService): void {

@@ -38,7 +38,7 @@ function mirror(kind: string): ClusterKind {
   };
   return { names: kind, create: () => ({ receive }) };
 }
-const go = await rig.join('go', { kinds: ['User', 'Cart', 'NightWatch', 'Worker'].map(mirror), types: TYPES });
+const go = await rig.join('go', { kinds: ['User', 'Cart', 'NightWatch', 'night-watch', 'Worker'].map(mirror), types: TYPES });
 await rig.join('go', { kinds: [mirror('Plain')], types: TYPES });
 await rig.join('cs', { dialect: 'csharp', kinds: [mirror('Remote')] });
 const cs = rig.membership('cs', { dialect: 'csharp' });
@@ -63,7 +63,8 @@ function adviceIn({ message }: { message: string }): object {
 describe('the service of a kind', () => {
   it('is found by each name that the Go generator can have given it', async (t) => {
     const gateway = await start(t);
-    for (const kind of ['NightWatch', 'night_watch', 'shop.night_watch']) assert.deepEqual(await post(gateway, kind, 'Ring'), OK, kind);
+    for (const kind of ['NightWatch', 'night_watch', 'shop.night_watch', 'night-watch'])
+      assert.deepEqual(await post(gateway, kind, 'Ring'), OK, kind);
     // The Go generator does not accept the file of web.Cart.
     for (const kind of ['Cart', 'shop.Cart']) assert.deepEqual(await post(gateway, kind, 'Add'), OK, kind);
     assert.equal((await post(gateway, 'web.Cart', 'Show')).status, 404);
@@ -104,6 +105,12 @@ describe('the service of a kind', () => {
     const gateway = await start(t, {}, { access: [{ door: 'http', kinds: ['shop.night_watch'] }] });
     assert.deepEqual(await post(gateway, 'NightWatch', 'Ring'), OK);
     assert.equal((await post(gateway, 'Cart', 'Add')).status, 403);
+  });
+
+  it('gives an offered kind its name, so two kinds with one service need another one', async (t) => {
+    const federation = ['NightWatch', 'night-watch'].map((kind) => ({ kind, from: 'go', to: ['cs'] }));
+    const memberships = [rig.membership('go'), cs];
+    await assert.rejects(start(t, {}, { memberships, federation }), /federation\[1\]\.as: shop\.night_watch is already offered in cs/);
   });
 
   it('must exist', async (t) => {
