@@ -92,7 +92,7 @@ class ClusterFixture {
     return this.join({ kinds });
   }
 
-  async join(options: Pick<ClusterOptions, 'kinds' | 'localAffinityKinds'>): Promise<Cluster> {
+  async join(options: Pick<ClusterOptions, 'kinds' | 'memberStrategy'>): Promise<Cluster> {
     const cluster = new Cluster({
       ...options,
       dialect: 'csharp',
@@ -345,7 +345,10 @@ describe('C# members and ours with the local-affinity strategy', { skip: skipWit
   after(() => fixture.close());
 
   it('activate an actor on the member that calls it first', async () => {
-    const ours = await fixture.join({ kinds: [fixture.counter.kind], localAffinityKinds: ['Hello', 'TsGreeter'] });
+    const ours = await fixture.join({
+      kinds: [fixture.counter.kind],
+      memberStrategy: (kind) => (['Hello', 'TsGreeter'].includes(kind) ? 'local-affinity' : 'round-robin'),
+    });
     await fixture.waitForConsensus();
     const ring = new MemberRing(ours.members);
     const identities = names('near', 60);

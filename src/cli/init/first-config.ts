@@ -111,11 +111,12 @@ function federationOf(memberships: readonly FirstMembership[], schemas: Schemas)
   );
 }
 
-/** Whether the gateway would not start with this entry, because no schema describes the kind. */
+/** Whether the user must first say which service describes the kind, or the gateway would not start without its schema. */
 function needsSchema(entry: Entry, memberships: readonly FirstMembership[], schemas: Schemas): boolean {
   const written = memberships.map((each) => ({ ...each, kinds: undescribedKinds(each, schemas).kinds }));
   const config = { federation: [{ ...entry, timeout: 0 }], memberships: written };
-  return findFederationSchemaProblems(config, schemas.withHosted([], config)).length > 0;
+  const isOpen = schemas.services.length > 0 && schemas.serviceOf(entry.kind, entry.from) === undefined;
+  return isOpen || findFederationSchemaProblems(config, schemas.withHosted([], config)).length > 0;
 }
 
 function linesOf({ kinds, suggestions }: UndescribedKinds): readonly string[] {

@@ -262,7 +262,7 @@ export class GrainCaller implements Clusters {
         received = await membership.request(call.identity, kind, message, this.#requestOptions(call), this.#leaving.signal);
       } catch (error) {
         if (expectsReply && !isProgram && this.#isHung(error, membership, kind, call))
-          error.append('; its member replies, so the actor is busy or hung');
+          error.append('; its member replies, so the actor is busy or hung, or the log of the member says why it sent no reply');
         throw error;
       }
       if (!(received instanceof EncodedMessage))

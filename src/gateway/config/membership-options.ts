@@ -11,18 +11,17 @@ type ConsulConfig = Extract<MembershipConfig['provider'], { consul: unknown }>['
 
 /** The options of `Cluster` that depend only on the configuration. */
 export function clusterOptions(
-  { cluster, lookup, memberStrategy, localAffinityKinds, kinds = [], wire, tls, advertise, listen }: MembershipConfig,
+  { cluster, lookup, memberStrategy = 'round-robin', kinds = [], wire, tls, advertise, listen }: MembershipConfig,
   limits: LimitsConfig,
   certificates: Certificates,
 ) {
-  const replies = new Map(kinds.map((entry) => [entry.kind, entry.replies]));
+  const entries = new Map(kinds.map((entry) => [entry.kind, entry]));
   return {
     cluster,
     ...(lookup === undefined ? {} : { lookup }),
-    ...(memberStrategy === undefined ? {} : { memberStrategy }),
-    ...(localAffinityKinds && { localAffinityKinds }),
+    memberStrategy: (kind: string) => entries.get(kind)?.memberStrategy ?? memberStrategy,
     types: wire.types,
-    replies: (name: string) => replies.get(name) ?? wire.replies,
+    replies: (kind: string) => entries.get(kind)?.replies ?? wire.replies,
     idleTimeoutMs: limits.idleTimeout,
     maxActivations: limits.activations,
     remote: {

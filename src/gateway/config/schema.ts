@@ -72,6 +72,10 @@ const provider = z
     return z.NEVER;
   });
 
+function memberStrategy() {
+  return z.enum(['round-robin', 'local-affinity']);
+}
+
 const kind = z.strictObject({
   kind: text().describe('Name of the kind, as its members have it'),
   service: z
@@ -79,6 +83,7 @@ const kind = z.strictObject({
     .describe('Service that describes the kind; false = the kind has no generated code; default: the service with the name of the kind')
     .exactOptional(),
   replies: replyForm().describe('Replies of this kind to Go callers, if the gateway hosts it; default: wire.replies').exactOptional(),
+  memberStrategy: memberStrategy().describe('Placement of this kind; default: memberStrategy of the membership').exactOptional(),
 });
 
 const membership = z
@@ -106,13 +111,8 @@ const membership = z
         'Identity lookup: partition-activator, partition-identity, storage (clients only), disthash or spawn (Kotlin); default: the lookup that the other members use',
       )
       .exactOptional(),
-    memberStrategy: z
-      .enum(['round-robin', 'local-affinity'])
+    memberStrategy: memberStrategy()
       .describe('Placement with lookup partition-identity: round-robin (default) or local-affinity')
-      .exactOptional(),
-    localAffinityKinds: z
-      .array(text())
-      .describe('Kinds that are placed by local-affinity, whatever memberStrategy says; names as in the member list')
       .exactOptional(),
     hostTopics: flag()
       .describe(
@@ -162,9 +162,13 @@ const membership = z
     if (value.lookup !== undefined && !lookups.includes(value.lookup)) {
       report(['lookup'], `dialect ${value.dialect} does not support ${value.lookup}: use ${lookups.join(' or ')}`);
     }
-    for (const key of ['memberStrategy', 'localAffinityKinds'] as const)
-      if (value[key] !== undefined && (value.lookup ?? dialect.defaultLookup) !== 'partition-identity')
-        report([key], 'requires lookup partition-identity: other lookups place activations by hash');
+    const strategies = [
+      [['memberStrategy'], value] as const,
+      ...(value.kinds ?? []).map((entry, index) => [['kinds', index, 'memberStrategy'], entry] as const),
+    ];
+    for (const [keys, section] of strategies)
+      if (section.memberStrategy !== undefined && (value.lookup ?? dialect.defaultLookup) !== 'partition-identity')
+        report([...keys], 'requires lookup partition-identity: other lookups place activations by hash');
     const { host } = value.advertise ?? value.listen;
     const hostProblem = dialect.hostProblem?.(host);
     if (hostProblem !== undefined) {

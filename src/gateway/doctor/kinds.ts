@@ -39,8 +39,10 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
     const title = `the static member list of ${name} contains no kinds, so their actors cannot be called`;
     findings.push({ status: 'warning', title, remedy: 'write { address, kinds } in memberships[].provider.static.members' });
   }
-  for (const { kind } of membership.config.kinds ?? []) {
-    if (kinds.hosts(kind) || hostsActors(subject, membership)) continue;
+  for (const { kind, replies } of membership.config.kinds ?? []) {
+    const mayBeOwn = replies !== undefined || canHostKinds(config, name);
+    // Only a running gateway knows all its own kinds.
+    if (cluster.members.some((member) => member.kinds.includes(kind)) || (!subject.isRunning && mayBeOwn)) continue;
     const problem = prefixed(`no member hosts ${kind} (kinds of the membership ${name})`, catalog.hint(kind, name));
     findings.push({ ...problemIn(problem, 'write the name that `protogate kinds` shows'), status: 'warning' });
   }
@@ -120,8 +122,7 @@ function checkFederation(subject: Subject): readonly Finding[] {
       return [problemIn(unhosted, `correct ${key}.kind, or start the members that host it`)];
     }
     const problem = schemas.incomplete ? undefined : findKindProblem(entry.kind, entry.from, schemas.current);
-    // The configuration is refused if the calls cannot work without a schema.
-    if (problem !== undefined) return [{ ...problemIn(prefixed(`${key}: `, problem)), status: 'warning' }];
+    if (problem !== undefined) return [problemIn(prefixed(`${key}: `, problem))];
     return entry.to.map((target): Finding => {
       const { cluster, dialect } = catalog.membership(target);
       if (!cluster.joined) return unknown(catalog.membership(target));

@@ -21,7 +21,8 @@ function* sharedWork(membership: Membership, subject: Subject): Iterable<Omit<Fi
   const { name, cluster } = membership;
   const { config } = subject;
   const isMember = hostsActors(subject, membership);
-  const { hostTopics, memberStrategy = 'round-robin', localAffinityKinds = [] } = config.memberships.find((each) => each.name === name)!;
+  const { hostTopics, memberStrategy = 'round-robin', kinds: entries = [] } = membership.config;
+  const exceptions = entries.flatMap((entry) => ((entry.memberStrategy ?? memberStrategy) === memberStrategy ? [] : entry.kind));
   const others = cluster.members.filter(({ id, kinds }) => id !== cluster.memberId && !kinds.includes(FALLBACK_TOPIC_KIND));
   const routes = [...config.routes, ...config.streams.map(({ route }) => route)];
   const usesTopics = routes.some(({ topic, membership: only = name }) => topic && only === name);
@@ -43,16 +44,8 @@ function* sharedWork(membership: Membership, subject: Subject): Iterable<Omit<Fi
   if (cluster.lookup === 'partition-identity')
     yield {
       title: `this gateway chooses the member for a share of all new actors, by ${memberStrategy}: strategies of the application do not apply there`,
-      ...(localAffinityKinds.length > 0 && { detail: `by local-affinity: ${listed(localAffinityKinds)}` }),
-      remedy:
-        'set memberships[].memberStrategy to the strategy of the members, and list kinds with local affinity in memberships[].localAffinityKinds',
-    };
-  const unknown = localAffinityKinds.filter((kind) => !cluster.members.some(({ kinds }) => kinds.includes(kind)));
-  if (unknown.length > 0)
-    yield {
-      status: 'warning',
-      title: `no member hosts ${listed(unknown)}`,
-      remedy: 'write the names in memberships[].localAffinityKinds as `protogate members` shows them',
+      ...(exceptions.length > 0 && { detail: `kinds with another strategy: ${listed(exceptions)}` }),
+      remedy: 'set memberships[].memberStrategy to the strategy of the members, and kinds[].memberStrategy for kinds with their own',
     };
   const shared = [...cluster.remote.hostedKinds].filter((kind) => !isSystemKind(kind) && others.some(({ kinds }) => kinds.includes(kind)));
   if (shared.length > 0)

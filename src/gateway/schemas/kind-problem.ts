@@ -7,7 +7,7 @@ import type { Schemas } from './schemas.ts';
 /**
  * Tells why the schemas do not define the methods of a kind. Undefined if they do.
  * @param membership undefined if each can host the kind
- * @param ifPlain what to do if the kind has no generated code. By default, the configuration must say that, and then this is no problem
+ * @param ifPlain what to do if the kind has no generated code. Without it, a kind with `service: false` has no problem
  */
 export function findKindProblem(kind: string, membership: string | undefined, schemas: Schemas, ifPlain?: string): Problem | undefined {
   const found = schemas.kinds.of(kind, membership);

@@ -39,16 +39,10 @@ export interface ClusterOptions {
    * kind. `local-affinity` selects the member that sent the request, if it hosts the kind.
    *
    * Only the lookup `partition-identity` uses this option. Each member selects the hosts for a part of the identities, so set the same
-   * value on all members.
+   * value on all members. A function returns the strategy for a kind, such as one with `WithLocalAffinityRelocationStrategy` in C#.
    * @default 'round-robin'
    */
-  readonly memberStrategy?: MemberStrategy;
-  /**
-   * Kinds that use `local-affinity` although `memberStrategy` is `round-robin`, with the names that the members list. List the kinds that
-   * have `WithLocalAffinityRelocationStrategy` in C#.
-   * @default []
-   */
-  readonly localAffinityKinds?: readonly string[];
+  readonly memberStrategy?: MemberStrategy | ((kind: string) => MemberStrategy);
   /**
    * The kinds of virtual actors that this process hosts.
    * @default none: this member only calls actors on other members
@@ -156,7 +150,6 @@ const KNOWN: Readonly<Record<keyof ClusterOptions, true>> = {
   role: true,
   lookup: true,
   memberStrategy: true,
-  localAffinityKinds: true,
   kinds: true,
   idleTimeoutMs: true,
   maxActivations: true,

@@ -57,8 +57,8 @@ export class Hosting implements Role {
   constructor(deps: HostingDeps) {
     const { cluster, system, remote, dialect, members, cache, logger, options, pubSub, broadcast } = deps;
     this.#deps = deps;
-    const { idleTimeoutMs = 900_000, maxActivations = 100_000, memberStrategy = 'round-robin', localAffinityKinds = [] } = options;
-    const strategyOf = (kind: string) => (localAffinityKinds.includes(kind) ? 'local-affinity' : memberStrategy);
+    const { idleTimeoutMs = 900_000, maxActivations = 100_000, memberStrategy = 'round-robin' } = options;
+    const strategyOf = typeof memberStrategy === 'string' ? () => memberStrategy : memberStrategy;
     const kinds = hostedKinds({
       cluster: options.cluster,
       dialect,
