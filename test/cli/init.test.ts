@@ -154,6 +154,23 @@ describe('protogate init', () => {
     assert.equal(readFileSync(file, 'utf8'), 'name: mine');
   });
 
+  it('finds a cluster without tags by its records, and does not connect to other services without tags', async (t) => {
+    let connections = 0;
+    const other = createServer()
+      .on('connection', () => connections++)
+      .listen(0, '127.0.0.1');
+    t.after(() => other.close());
+    await once(other, 'listening');
+    const service = { Address: '127.0.0.1', Port: (other.address() as AddressInfo).port };
+    const agent = (path: string, body = {}) =>
+      fetch(`${server.url}/v1/agent/service/${path}`, { method: 'PUT', body: JSON.stringify(body) });
+    await agent('register', { ...service, Name: 'callers', ID: 'callers@a', Meta: { id: 'callers@a' } });
+    t.after(() => agent('deregister/callers@a'));
+    await agent('register', { ...service, Name: 'cache' });
+    const { clusters } = await findClusters({ url: server.url });
+    assert.deepEqual([clusters.map(({ name, dialect }) => `${name} ${dialect}`), connections], [['callers go'], 0]);
+  });
+
   it('writes a configuration with which the gateway joins all clusters and offers their kinds', async (t) => {
     await Promise.all([start('shop', 'csharp', 'shop.Order', 'Hello'), start('shop-go', 'go', 'Stock', 'Order', 'Hello')]);
     const kotlin = await start('prices', 'classic', 'Price');

@@ -29,20 +29,20 @@ const MAX_REQUESTS = 50;
 
 /**
  * Finds the Proto.Actor clusters in Consul, and registers nothing. Members of C# and Go clusters have records of their own. A service with
- * other records can belong to Kotlin nodes, whose kinds are its tags: one of its instances gets a handshake.
+ * other records can belong to Kotlin nodes, whose kinds are its tags: one of its instances gets a handshake, unless they have no tags.
  * @throws PROVIDER_FAILED if Consul does not respond or hides its nodes from the token
  */
 export async function findClusters(target: ConsulTarget): Promise<FoundClusters> {
   const agent = new ConsulAgent({ ...target, requestTimeoutMs: REQUEST_TIMEOUT_MS });
   try {
-    const services = Object.entries(await agent.services()).filter(([, tags]) => tags.length > 0);
-    if (services.length === 0 && !(await agent.showsNodes())) {
+    const services = await agent.services();
+    if (Object.values(services).every((tags) => tags.length === 0) && !(await agent.showsNodes())) {
       const rules = 'service_prefix "" { policy = "read" } and node_prefix "" { policy = "read" }';
       throw new ProtogateError('PROVIDER_FAILED', `Consul at ${agent.url} hides all members from this ACL token: it needs ${rules}`);
     }
     const clusters: FoundCluster[] = [];
-    const names = services.map(([name]) => name);
-    const ignored = names.filter((name) => !isPlainName(name));
+    const names = Object.keys(services);
+    const ignored = names.filter((name) => !isPlainName(name) && services[name]!.length > 0);
     const remaining = names.filter(isPlainName).values();
     const read = async () => {
       for (const name of remaining) clusters.push(...(await clustersIn(agent, name)));
@@ -65,8 +65,8 @@ async function clustersIn(agent: ConsulAgent, name: string): Promise<readonly Fo
     const dialect = dialectOf(name, entry)?.name ?? 'classic';
     byDialect.set(dialect, [...(byDialect.get(dialect) ?? []), memberOf(entry)]);
   }
-  const [node] = byDialect.get('classic') ?? [];
-  if (node !== undefined && !(await isClassic(addressOf(node)))) byDialect.delete('classic');
+  const node = byDialect.get('classic')?.find(({ kinds }) => kinds.length > 0);
+  if (node === undefined || !(await isClassic(addressOf(node)))) byDialect.delete('classic');
   return Array.from(byDialect, ([dialect, members]) => ({ name, dialect, members }));
 }
 
