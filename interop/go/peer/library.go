@@ -7,11 +7,14 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 )
 
 // The parts of the library's API that changed at the end of 2023. See library_old.go.
 
 var clusterRequest = (*cluster.Cluster).Request
+
+var lookups = map[string]func() cluster.IdentityLookup{"disthash": disthash.New}
 
 func newSystem(logger *slog.Logger) *actor.ActorSystem {
 	return actor.NewActorSystem(actor.WithLoggerFactory(func(s *actor.ActorSystem) *slog.Logger { return logger.With("system", s.ID) }))

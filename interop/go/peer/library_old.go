@@ -9,12 +9,16 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
+	"github.com/asynkron/protoactor-go/cluster/identitylookup/partition"
 	"github.com/asynkron/protoactor-go/log"
 )
 
 // The functions of library.go, for the library of April 2023.
 
 var clusterRequest = (*cluster.Cluster).Call
+
+var lookups = map[string]func() cluster.IdentityLookup{"disthash": disthash.New, "partition": partition.New}
 
 // newSystem redirects the global log of the library, so that all Go peers log in one format.
 func newSystem(logger *slog.Logger) *actor.ActorSystem {

@@ -16,7 +16,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/asynkron/protoactor-go/cluster/clusterproviders/consul"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 	"github.com/asynkron/protoactor-go/remote"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/grpc"
@@ -57,7 +56,7 @@ func parseOptions() *options {
 	flag.StringVar(&o.advertise, "advertise", "", "`HOST:PORT` other members are told")
 	flag.StringVar(&o.cluster, "cluster", "peers", "cluster name = Consul service name")
 	flag.StringVar(&o.consul, "consul", "http://127.0.0.1:8500", "`URL`, or none for remote only")
-	flag.StringVar(&o.lookup, "lookup", "disthash", "identity lookup; the library has only this one")
+	flag.StringVar(&o.lookup, "lookup", "disthash", "identity lookup; go-old also has partition")
 	flag.StringVar(&o.kinds, "kinds", "", "comma-separated: Hello,Counter,Failing,Slow")
 	flag.StringVar(&o.topicStore, "topic-store", "", "`FOLDER` in which topics keep their subscribers")
 	flag.TextVar(&o.log, "log", slog.LevelWarn, "`LEVEL`: debug, info, warn, error")
@@ -74,7 +73,7 @@ func parseOptions() *options {
 // Main runs the peer until `stop`, `crash` or the end of stdin.
 func Main(rev Revision) {
 	o := parseOptions()
-	if o.lookup != "disthash" {
+	if lookups[o.lookup] == nil {
 		usage("no such lookup in this library: " + o.lookup)
 	}
 	n := &node{rev: rev, client: o.client}
@@ -121,7 +120,7 @@ func (n *node) start(o *options) {
 	if o.topicStore != "" {
 		kinds = append(kinds, topicStore{o.topicStore}.kind(n.system))
 	}
-	n.cluster = cluster.New(n.system, cluster.Configure(o.cluster, provider, disthash.New(), remoteConfig,
+	n.cluster = cluster.New(n.system, cluster.Configure(o.cluster, provider, lookups[o.lookup](), remoteConfig,
 		cluster.WithKinds(kinds...),
 		cluster.WithHeartbeatExpiration(o.heartbeatExpiration),
 		cluster.WithRequestTimeout(o.requestTimeout)))

@@ -106,9 +106,9 @@ const membership = z
       )
       .exactOptional(),
     lookup: z
-      .enum(['partition-activator', 'partition-identity', 'storage', 'disthash', 'spawn'])
+      .enum(['partition-activator', 'partition-identity', 'storage', 'disthash', 'partition', 'spawn'])
       .describe(
-        'Identity lookup: partition-activator, partition-identity, storage (clients only), disthash or spawn (Kotlin); default: the lookup that the other members use',
+        'Identity lookup: partition-activator, partition-identity, storage (clients only), disthash or partition (Go), or spawn (Kotlin); default: the lookup that the other members use',
       )
       .exactOptional(),
     memberStrategy: memberStrategy()

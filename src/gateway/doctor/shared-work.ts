@@ -1,5 +1,6 @@
 import { addressOf } from '../../member/cluster/index.ts';
-import { FALLBACK_TOPIC_KIND, isClusterDialect } from '../../member/dialects/index.ts';
+import { sharedKindsProblem } from '../../member/cluster/placement/lookup-choice.ts';
+import { FALLBACK_TOPIC_KIND, isClusterDialect, TOPIC_KIND } from '../../member/dialects/index.ts';
 import { isSystemKind } from '../clusters/kind-directory.ts';
 import type { Membership } from '../clusters/membership.ts';
 import type { Check, Finding, Subject } from './check.ts';
@@ -17,7 +18,10 @@ export const sharedWorkCheck: Check = {
       .flatMap((each) => Array.from(sharedWork(each, subject), (found) => ({ status: 'info', membership: each.name, ...found }) as const)),
 };
 
-function* sharedWork(membership: Membership, subject: Subject): Iterable<Omit<Finding, 'status'> & { readonly status?: 'warning' }> {
+function* sharedWork(
+  membership: Membership,
+  subject: Subject,
+): Iterable<Omit<Finding, 'status'> & { readonly status?: 'warning' | 'error' }> {
   const { name, cluster } = membership;
   const { config } = subject;
   const isMember = hostsActors(subject, membership);
@@ -35,6 +39,15 @@ function* sharedWork(membership: Membership, subject: Subject): Iterable<Omit<Fi
         'set memberships[].hostTopics to false if C# or Go members belong to this cluster, and otherwise to true in a process without role: client',
     };
   if (!isMember || others.length === 0) return;
+  const programs = config.programs.filter((program) => program.in === name).map(({ kind }) => membership.dialect.grain.kindNameOf(kind));
+  const hosts = (kind: string) => (kind === TOPIC_KIND ? hostTopics === true : programs.includes(kind));
+  const problem = sharedKindsProblem(membership.dialect, cluster.lookup, others, hosts);
+  if (problem !== undefined) yield { status: 'error', title: 'this gateway cannot join', detail: problem };
+  if (cluster.lookup === 'partition')
+    yield {
+      title: 'Go libraries of 2022 can start actors twice when a member joins or leaves, also if that member is this gateway',
+      remedy: 'use the identity lookup disthash in the members, or a library from 2023-04 or later',
+    };
   if (hostTopics === true)
     yield {
       title: 'this gateway hosts a share of the topics: subscribers that other members have stored get no messages from these topics',

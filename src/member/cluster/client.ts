@@ -11,7 +11,7 @@ import { SilentMembers } from './liveness/silent-members.ts';
 import { addressOf, type Member } from './members/member.ts';
 import { pick } from './members/pick.ts';
 import type { ClusterTopology } from './members/topology.ts';
-import { factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
+import { decidingMembers, factoryOf, lookupOf, noReply } from './placement/lookup-choice.ts';
 import { ReadinessChanged, type Role, type RoleDeps } from './role.ts';
 
 /** Number of members that are asked at the same time. In most clusters, these are all. */
@@ -139,7 +139,7 @@ export class Client implements Role {
   async #askMembers(signal: AbortSignal): Promise<void> {
     const { dialect, members, remote, system, logger } = this.#deps;
     try {
-      const replying = await this.#replyingMembers(signal);
+      const replying = decidingMembers(await this.#replyingMembers(signal), dialect);
       // The members that were there before decide, because a new one can have a wrong configuration.
       const known = replying.filter(({ id }) => this.#witnesses.has(id));
       const lookup = await lookupOf(known.length > 0 ? known : replying, dialect, system, signal);

@@ -28,7 +28,7 @@ export interface ClusterOptions {
   readonly role?: 'member' | 'client';
   /**
    * The identity lookup: the algorithm that selects the member for each virtual actor. It must be the same on all members. C#:
-   * `partition-identity` or `partition-activator`; Go: `disthash`.
+   * `partition-identity` or `partition-activator`; Go: `disthash` or `partition`.
    * `join` rejects with CONFIG_INVALID if the other members use another lookup.
    * A client ignores this option, and uses the lookup of the members.
    * @default the lookup of the other members; if there are none, the default of C# (`partition-identity`) or Go (`disthash`)

@@ -15,7 +15,7 @@ import { untilQuiet } from './members/linger.ts';
 import type { Member } from './members/member.ts';
 import type { Suspension } from './members/suspension.ts';
 import type { ClusterTopology } from './members/topology.ts';
-import { LookupChoice } from './placement/lookup-choice.ts';
+import { LookupChoice, sharedKindsProblem } from './placement/lookup-choice.ts';
 import type { PubSub } from './pub-sub/pub-sub.ts';
 import { ReadinessChanged, type Role, type RoleDeps } from './role.ts';
 
@@ -232,11 +232,13 @@ export class Hosting implements Role {
 
   /** Repeats the comparison until a member replies or the members change. */
   async #compareLookups(topology: ClusterTopology): Promise<void> {
-    const { members, evict } = this.#deps;
+    const { dialect, members, evict } = this.#deps;
     while (members.topology === topology && !this.#isClosed) {
       try {
         const theirs = await this.#lookup.findMismatch(topology);
         if (theirs !== undefined) evict(`the other members use the identity lookup ${theirs}, not ${this.lookup}`);
+        const problem = sharedKindsProblem(dialect, this.lookup, topology.members, (kind) => this.activations.hosts(kind));
+        if (theirs === undefined && problem !== undefined) evict(problem);
         return;
       } catch {
         await sleep(RETRY_MS, undefined, { ref: false });

@@ -216,6 +216,8 @@ export interface Dialect {
   readonly lookups: { readonly [name in LookupName]?: IdentityLookupFactory };
   /** The default lookup of this dialect. */
   readonly defaultLookup: LookupName;
+  /** Whether a member id cannot be one of this library. @default the ids look the same */
+  readonly isApplicationId?: (memberId: string) => boolean;
   /**
    * How long a member that left may still reply, in ms. Peers remove a leaving member from their lists during this time (cluster.md §7.2).
    */

@@ -4,7 +4,7 @@ import type { ActorSystem, PID, Process } from '../actor/index.ts';
 import type { DialectMember } from './dialect.ts';
 
 /** Names of identity lookups in the options and in the configuration. */
-export type LookupName = 'partition-identity' | 'partition-activator' | 'storage' | 'disthash' | 'spawn';
+export type LookupName = 'partition-identity' | 'partition-activator' | 'storage' | 'disthash' | 'partition' | 'spawn';
 
 export type LookupResult =
   | { readonly status: 'OK'; readonly pid: PID }
@@ -84,6 +84,10 @@ export interface IdentityLookupFactory {
   readonly urgentTypes: readonly string[];
   /** The id of a system actor that exists only on members with this lookup. */
   readonly markerActorId?: string;
+  /** Members keep that actor while they leave, so a member without it certainly uses another lookup. @default false */
+  readonly keepsMarker?: boolean;
+  /** Makes this lookup a variant of `Dialect.ownership`. It then needs neither `create` nor `createFinder`. */
+  readonly directory?: DirectoryDialect;
   /**
    * Every member must reply when the member list changes, so an unreachable member blocks new activations.
    * @default false
@@ -93,6 +97,16 @@ export interface IdentityLookupFactory {
   create?(context: IdentityLookupContext): IdentityLookup;
   /** Creates the lookup of a client. @default the lookup has no clients */
   createFinder?(context: FinderContext): ActivationFinder;
+}
+
+/** The owner of an identity knows the activation, but another member can host it. */
+export interface DirectoryDialect {
+  /** The id of the actor that receives the requests for the identities of an owner. */
+  readonly actorId: string;
+  /** When the members change, each owner sends this type to all placement actors, and handles no requests until they have replied. */
+  readonly handoverRequestType: string;
+  /** The reply of a member that hosts no activations for other owners. */
+  readonly emptyHandover: Message;
 }
 
 /** Selects the member for a new activation, if the lookup allows a choice. */

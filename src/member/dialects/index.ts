@@ -20,6 +20,7 @@ export { GRAIN_RESPONSE } from './grain-response.ts';
 export type {
   Activation,
   ActivationFinder,
+  DirectoryDialect,
   FinderContext,
   HostedActivations,
   IdentityLookup,

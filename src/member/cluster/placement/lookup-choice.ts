@@ -8,6 +8,7 @@ import {
   isClusterDialect,
   type LookupName,
   lookupsOf,
+  TOPIC_KIND,
 } from '../../dialects/index.ts';
 import type { Remote } from '../../remote/remote.ts';
 import { hasActor } from '../liveness/probe.ts';
@@ -59,17 +60,23 @@ export class LookupChoice {
   /**
    * Switches to the lookup of the other members. Call this method before the other members can see this one, because the lookup must not
    * change after the first request.
-   * @throws CONFIG_INVALID if the configured lookup differs from theirs; the errors of `lookupOf`
+   * @throws CONFIG_INVALID if the configured lookup differs from theirs, or for a `sharedKindsProblem`; the errors of `lookupOf`
    */
-  async agree(others: readonly Member[], signal?: AbortSignal): Promise<void> {
+  async agree(members: readonly Member[], signal?: AbortSignal): Promise<void> {
     const { configured, dialect, context } = this.#deps;
-    const theirs = others.length === 0 ? undefined : await lookupOf(others, dialect, context.system, signal);
+    const others = decidingMembers(members, dialect);
+    // A gateway that was killed must not delay the next one. `findMismatch` asks again.
+    const isOptional = dialect.isApplicationId !== undefined && !others.some(({ id }) => dialect.isApplicationId?.(id));
+    const onFailure = (error: unknown) => (isOptional && signal?.aborted !== true ? undefined : Promise.reject(error));
+    const theirs = others.length === 0 ? undefined : await lookupOf(others, dialect, context.system, signal).catch(onFailure);
     if (configured !== undefined && theirs !== undefined && configured !== theirs) {
       const text = `the other members use the identity lookup ${theirs}, not ${configured}: remove memberships[].lookup (library: lookup)`;
       throw new ProtogateError('CONFIG_INVALID', text);
     }
-    this.#agreeing = new Set(others.map(({ id }) => id));
+    this.#agreeing = new Set(theirs === undefined ? [] : others.map(({ id }) => id));
     const name = configured ?? theirs ?? dialect.defaultLookup;
+    const problem = sharedKindsProblem(dialect, name, others, (kind) => context.activations.hosts(kind));
+    if (problem !== undefined) throw new ProtogateError('CONFIG_INVALID', problem);
     if (name === this.#name) return;
     this.#current.close();
     for (const id of this.#current.processes.keys()) context.system.registry.remove(new PID(context.system.address, id));
@@ -84,7 +91,10 @@ export class LookupChoice {
    */
   async findMismatch({ members }: ClusterTopology): Promise<LookupName | undefined> {
     const { dialect, context } = this.#deps;
-    const others = members.filter(({ id }) => id !== context.system.id);
+    const others = decidingMembers(
+      members.filter(({ id }) => id !== context.system.id),
+      dialect,
+    );
     if (others.length === 0 || others.some(({ id }) => this.#agreeing.has(id))) return undefined;
     const theirs = await lookupOf(others, dialect, context.system);
     if (theirs !== this.#name) return theirs;
@@ -116,10 +126,34 @@ export class LookupChoice {
 /** @throws CONFIG_INVALID for a lookup that the dialect does not have */
 export function factoryOf(dialect: Dialect, members: MemberList, name: LookupName): IdentityLookupFactory {
   const factory = dialect.lookups[name];
+  if (isClusterDialect(dialect) && (name === dialect.ownership.lookup || factory?.directory !== undefined))
+    return { ...ownerLookup(dialect, members, factory?.directory), ...factory };
   if (factory !== undefined) return factory;
-  if (isClusterDialect(dialect) && name === dialect.ownership.lookup) return ownerLookup(dialect, members);
   const known = lookupsOf(dialect).join(' or ');
   throw new ProtogateError('CONFIG_INVALID', `the dialect ${dialect.name} has no identity lookup ${name}: use ${known}`);
+}
+
+/**
+ * Says why this process must not host its kinds beside these members. As the owner in a lookup with a directory, it would not know the
+ * activations on members of the application (cluster.md §4.6).
+ */
+export function sharedKindsProblem(
+  { lookups, isApplicationId }: Dialect,
+  lookup: LookupName,
+  members: readonly Member[],
+  hosts: (kind: string) => boolean,
+): string | undefined {
+  if (lookups[lookup]?.directory === undefined) return undefined;
+  const shared = members.flatMap(({ id, kinds }) => (isApplicationId?.(id) ? kinds : [])).find(hosts);
+  if (shared === undefined) return undefined;
+  const remedy = shared === TOPIC_KIND ? 'remove memberships[].hostTopics' : 'rename the kind';
+  return `members with the identity lookup ${lookup} also host the kind ${shared}, so its actors could run twice: ${remedy}, or use disthash in the members`;
+}
+
+/** The members whose lookup counts. Gateways that started before the application have only guessed theirs. */
+export function decidingMembers(members: readonly Member[], { isApplicationId }: Dialect): readonly Member[] {
+  const ofApplication = members.filter(({ id }) => isApplicationId?.(id));
+  return ofApplication.length > 0 ? ofApplication : members;
 }
 
 /**
@@ -133,16 +167,21 @@ export async function lookupOf(
   signal?: AbortSignal,
 ): Promise<LookupName> {
   const asked = members.slice(0, MAX_MEMBERS);
+  const mayHaveStopped = Object.values(dialect.lookups).some(({ keepsMarker }) => keepsMarker !== true);
   const haveActor = async (id: string) => {
-    const replies = await Promise.all(asked.map((member) => hasActor(new PID(addressOf(member), id), system, signal)));
+    const pending = asked.map((member) => hasActor(new PID(addressOf(member), id), system, signal));
+    const all = Promise.all(pending);
+    // If the first reply is certain, a frozen member causes no delay.
+    const certain = mayHaveStopped ? [] : pending.map(async (reply) => ((await reply) === undefined ? all : [await reply]));
+    const replies = await Promise.race([all, ...certain]);
     if (replies.every((reply) => reply === undefined)) throw noReply(asked, system);
     return replies.includes(true);
   };
   // One reply is enough. A member that is leaving has already stopped this actor.
   for (const [name, { markerActorId }] of Object.entries(dialect.lookups))
     if (markerActorId !== undefined && (await haveActor(markerActorId))) return name as LookupName;
-  const hasOther = Object.keys(dialect.lookups).length > 0;
-  if (isClusterDialect(dialect) && hasOther && !(await haveActor(dialect.names.placement)))
+  // Go members are not asked for their placement actor, which would log an error.
+  if (isClusterDialect(dialect) && mayHaveStopped && !(await haveActor(dialect.names.placement)))
     throw new ProtogateError(
       'UNREACHABLE',
       `${asked.map(addressOf).join(', ')}: these members are leaving, and do not show their identity lookup`,

@@ -14,7 +14,7 @@ import {
   Touched,
 } from '../../actor/index.ts';
 import { activateHere } from '../../dialects/activation.ts';
-import type { Activation, ClusterDialect, HostedActivations, PlacementReply } from '../../dialects/index.ts';
+import type { Activation, ClusterDialect, DirectoryDialect, HostedActivations, PlacementReply } from '../../dialects/index.ts';
 import { MAX_PASSERS } from '../../dialects/passed-on.ts';
 import { MAX_IDENTITY_LENGTH } from '../../wire/index.ts';
 import { TopologyConsensus } from '../gossip/consensus.ts';
@@ -27,6 +27,7 @@ const PROBE_MS = 750;
 export interface PlacementDeps {
   readonly system: ActorSystem;
   readonly dialect: ClusterDialect;
+  readonly directory?: DirectoryDialect | undefined;
   readonly members: MemberList;
   readonly activations: HostedActivations;
   readonly logger: Logger;
@@ -87,9 +88,13 @@ export class Placement implements Process {
   }
 
   sendUserMessage(pid: PID, messageOrEnvelope: unknown): void {
-    const { dialect, members, reportMalformed, system } = this.#deps;
+    const { dialect, directory, members, reportMalformed, system } = this.#deps;
     const message = messageOf(messageOrEnvelope) as Message | EncodedMessage;
     const sender = senderOf(messageOrEnvelope);
+    if (message instanceof EncodedMessage && sender !== undefined && message.typeName === directory?.handoverRequestType) {
+      system.root.send(sender, directory.emptyHandover);
+      return;
+    }
     if (message instanceof EncodedMessage && sender !== undefined && members.byAddress(sender.address) !== undefined) {
       this.#logLookupMismatch(message.typeName);
       return;
@@ -229,7 +234,8 @@ export class Placement implements Process {
   /** The members use another identity lookup. They wait for a reply that this member cannot give. */
   #logLookupMismatch(typeName: string): void {
     const { logger, system } = this.#deps;
-    const advice = 'the other members use another identity lookup: they cannot create new activations until this member leaves';
+    const advice =
+      'the other members use another identity lookup: they cannot create new activations until this member leaves. Set memberships[].lookup (library: lookup) to their lookup';
     limited(logger, 'lookup mismatch', system.id, { intervalMs: 24 * 60 * 60_000 })?.error({ typeName }, advice);
   }
 }

@@ -17,6 +17,7 @@ const SYSTEM_ACTORS = new Set([
   'deadletter',
   'eventstream',
   'gossip',
+  'partition',
 ]);
 
 /** Message types in all Go programs that use the builds of 2024-03, 2024-08 and 2026-01 (cluster.md §0.4 rule 5). */

@@ -9,6 +9,7 @@ import { grain } from './grain.ts';
 import { kubernetes } from './kubernetes.ts';
 import { names } from './names.ts';
 import { disthash } from './ownership.ts';
+import { partition } from './partition.ts';
 import { placement } from './placement.ts';
 import { pubSub } from './pubsub.ts';
 import { topology } from './topology.ts';
@@ -21,8 +22,10 @@ export const go: ClusterDialect = {
   gossip,
   topology,
   ownership: disthash,
-  lookups: {},
+  lookups: { partition },
   defaultLookup: 'disthash',
+  // cluster.md §2.1
+  isApplicationId: (id) => !/^[0-9a-f]{32}$/.test(id),
   placement,
   grain,
   pubSub,

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file activation.proto.
  */
 export const file_activation: GenFile = /*@__PURE__*/
-  fileDesc("ChBhY3RpdmF0aW9uLnByb3RvEgdjbHVzdGVyImMKEkFjdGl2YXRpb25SZXNwb25zZRIXCgNwaWQYASABKAsyCi5hY3Rvci5QSUQSDgoGZmFpbGVkGAIgASgIEhUKDXRvcG9sb2d5X2hhc2gYAyABKAQSDQoEZnVsbBjoByABKAhiBnByb3RvMw", [file_actor]);
+  fileDesc("ChBhY3RpdmF0aW9uLnByb3RvEgdjbHVzdGVyImMKEkFjdGl2YXRpb25SZXNwb25zZRIXCgNwaWQYASABKAsyCi5hY3Rvci5QSUQSDgoGZmFpbGVkGAIgASgIEhUKDXRvcG9sb2d5X2hhc2gYAyABKAQSDQoEZnVsbBjoByABKAgiEgoQSWRlbnRpdHlIYW5kb3ZlcmIGcHJvdG8z", [file_actor]);
 
 /**
  * @generated from message cluster.ActivationResponse
@@ -51,4 +51,19 @@ export type ActivationResponse = Message<"cluster.ActivationResponse"> & {
  */
 export const ActivationResponseSchema: GenMessage<ActivationResponse> = /*@__PURE__*/
   messageDesc(file_activation, 0);
+
+/**
+ * Reply to cluster.IdentityHandoverRequest of the lookup partition (cluster.md §4.6). We only send it without fields.
+ *
+ * @generated from message cluster.IdentityHandover
+ */
+export type IdentityHandover = Message<"cluster.IdentityHandover"> & {
+};
+
+/**
+ * Describes the message cluster.IdentityHandover.
+ * Use `create(IdentityHandoverSchema)` to create a new message.
+ */
+export const IdentityHandoverSchema: GenMessage<IdentityHandover> = /*@__PURE__*/
+  messageDesc(file_activation, 1);
 
