@@ -4,7 +4,8 @@ import { root } from './tools.mjs';
 
 const stays = process.argv.includes('--stay');
 try {
-  await (stays ? install({ forDemo: true }) : prepare());
+  // The demo has a stand-in for the C# node.
+  await (stays ? install({ forDemo: true, needsCsharp: false }) : prepare({ needsCsharp: false }));
 } catch (error) {
   console.error(`\n${error.message}`);
   process.exit(1);

@@ -63,14 +63,16 @@ export function installCurrentNatsServer() {
 
 /**
  * Installs what this machine can have. The npm packages and the Go peers take longest, so other processes install them in the meantime.
- * @param options `optimized`: builds the Go peers as for production, for measurements. This takes twice as long
+ * @param options `optimized`: builds the Go peers as for production, for measurements. This takes twice as long.
+ * `needsCsharp`: false goes on without the C# peer if it does not compile
  */
-export async function install({ forDemo = false, optimized = false } = {}) {
+export async function install({ forDemo = false, optimized = false, needsCsharp = true } = {}) {
   const hasPeers = process.env.PROTOGATE_PEERS !== 'none';
   const others = Promise.all([installNpmPackages(forDemo), hasPeers && buildGoPeers(forDemo ? ['s'] : [], optimized)]);
   const missing = Object.keys(tools).filter((name) => !findTool(name));
   if (missing.length > 0) fromPackageManager(missing);
-  await Promise.all([others, hasPeers && installCsharpPeer()]);
+  const onCsharpError = needsCsharp ? undefined : ({ message }) => note(`C# peer not built: ${message}`);
+  await Promise.all([others, hasPeers && installCsharpPeer().catch(onCsharpError)]);
 }
 
 /**
