@@ -29,7 +29,11 @@ export function addDescribe(program: Command, context: CliContext): void {
           ...callsOf(info, name, JSON.stringify(example), gateway, options.url !== undefined, isAmbiguous(info.kind), context.command),
         ]);
         if (methods.length === 0)
-          methods.push('', 'No schema describes the methods: add the .proto file of the kind to `schemas` of the gateway.');
+          methods.push(
+            '',
+            'No service describes this kind. Call a plain actor with the method - and the header Grain-Type.',
+            `For a kind with generated code, \`${context.command} doctor\` says what is missing.`,
+          );
         return `${[style('bold', title!), ...facts, ...methods].join('\n')}\n`;
       });
       context.stdout.write(described.join('\n'));

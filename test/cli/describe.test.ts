@@ -15,6 +15,7 @@ go.sources.all.push({
 });
 const current = {
   findService: () => undefined,
+  kinds: { callersMayChoose: false },
   serviceOf: (kind: string) => (['Echo', 'shop.Cart'].includes(kind) ? { name: 'shop.Echo', methods } : undefined),
   message: schemas.message.bind(schemas),
 };
@@ -59,7 +60,7 @@ it('protogate describe names the membership if several host the kind, and hides 
   assert.match(stdout, /^ {2}npx protogate call shop\.Cart ID Say '.*' --url http:\S+ --membership go$/m);
   assert.match(stdout, /^ {2}nats request grain\.shop%2ECart\.ID\.Say '.*' -H 'Grain-Membership: go'$/m);
   assert.match(stdout, /-H "Authorization: Bearer \$PROTOGATE_TOKEN"$/m);
-  assert.match((await run(['describe', 'Plain', '--url', url])).stdout, /^No schema describes the methods/m);
+  assert.match((await run(['describe', 'Plain', '--url', url])).stdout, /^No service describes this kind/m);
   const unknown = await run(['describe', 'Ecko'], { env: { PROTOGATE_URL: url } });
   assert.deepEqual([unknown.code, unknown.stderr], [1, 'protogate: NO_SUCH_KIND: no member hosts the kind Ecko; did you mean Echo?\n']);
 });

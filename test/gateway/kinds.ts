@@ -33,8 +33,8 @@ export function hosting(name: string, kinds: readonly string[], joined = true) {
 
 /** Schemas that define these services. Each has the method `Place`. */
 export function schemasWith(services: readonly string[]): LiveSchemas {
-  const known = services.map((name) => ({ service: { name, methods: [PLACE] }, isHosted: false, hasGoPackage: false }));
-  const kinds = new KindServices(known, { memberships: [] });
+  const known = services.map((name) => ({ name, methods: [PLACE] }));
+  const kinds = new KindServices(known, [], { memberships: [] });
   const { findService, serviceOf } = AllSchemas.prototype;
   return { current: { kinds, findService, serviceOf } } as unknown as LiveSchemas;
 }
@@ -52,6 +52,7 @@ export function callerOf(
   transcoder = {} as Transcoder,
   limits = {} as LimitsConfig,
 ) {
+  for (const { cluster } of memberships as { cluster: { remote?: object } }[]) cluster.remote ??= { unusable: { reasons: [] } };
   for (const each of memberships as Membership[]) each.request ??= (...args) => each.cluster.request(args[0], args[1], args[2], args[3]);
   const catalog = catalogOf(memberships, schemas);
   return new GrainCaller({

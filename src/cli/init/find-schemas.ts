@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { toError } from '../../common/errors.ts';
 import { readRegularFile } from '../../gateway/schemas/proto-files.ts';
@@ -18,7 +19,7 @@ export interface FoundSchemas {
 
 /**
  * Finds the `.proto` files below the current folder, and returns the largest folders that can be loaded together. If two files contradict
- * each other, the one with a service of `kinds` is used. Blocking.
+ * each other, the larger one with a service of `kinds` is used. Blocking.
  */
 export function findSchemas(kinds: readonly string[], imports: readonly string[]): FoundSchemas {
   let files: readonly string[];
@@ -52,7 +53,8 @@ export function findSchemas(kinds: readonly string[], imports: readonly string[]
       if (group.includes(part)) add(part);
       else addAll(group.filter((file) => partOf(file) === part));
   };
-  const hasKind = new Set(files.filter((file) => describesAny(file, kinds)));
+  // A client often has a shortened copy of a file.
+  const hasKind = files.filter((file) => describesAny(file, kinds)).sort((a, b) => statSync(b).size - statSync(a).size);
   addAll([...new Set([...hasKind, ...files])]);
   // A file can need another one that was added after it.
   for (let count = 0; count < chosen.length; ) {

@@ -17,11 +17,15 @@ export function undescribedKinds({ name, dialect, kinds: hosted }: FirstMembersh
       files.set(type.file.name, type.typeName);
   const open = files.size === 0 ? [] : hosted.filter((kind) => schemas.serviceOf(kind, name) === undefined);
   const entries = open.map((kind) => ({ kind, service: schemas.kinds.of(kind, name)[0]?.name ?? (false as const) }));
+  const withCandidates = (kind: string) => {
+    const names = schemas.kinds.of(kind, name).map((service) => service.name);
+    return names.length === 0 ? kind : `${kind} (${names.join(' or ')})`;
+  };
   const isPlain = schemas.services.length === 0;
   const suggestions: UndescribedKinds['suggestions'][number][] = [];
   if (!isPlain && open.length > 0)
     suggestions.push({
-      question: `Which service describes ${open.join(', ')}? Write false for a plain actor.`,
+      question: `Which service describes ${open.map(withCandidates).join(', ')}? Write false for a plain actor.`,
       key: 'kinds',
       value: entries,
     });

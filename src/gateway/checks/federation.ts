@@ -41,7 +41,8 @@ export function findFederationSchemaProblems(
     const [home, callers] = [dialectOf(from), to.map(dialectOf)];
     const hasKotlin = [home, ...callers].some((dialect) => !isClusterDialect(dialect));
     // Go members do not send the type of the argument.
-    const needsSchema = hasKotlin || (home.grain.needsTypeName && callers.some((dialect) => dialect !== home));
+    const lacksType = home.grain.needsTypeName && callers.some((dialect) => dialect !== home);
+    const needsSchema = hasKotlin || lacksType || schemas.kinds.of(kind, from).length > 1;
     const problem =
       (needsSchema ? findKindProblem(kind, from, schemas) : undefined) ??
       (hasKotlin ? findSharedArgument(schemas.serviceOf(kind, from)) : undefined);

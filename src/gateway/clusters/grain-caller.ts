@@ -1,5 +1,5 @@
 import { ByteBudget } from '../../common/byte-budget.ts';
-import { notApplied, ProtogateError } from '../../common/errors.ts';
+import { isNotApplied, notApplied, ProtogateError } from '../../common/errors.ts';
 import { InFlight } from '../../common/in-flight.ts';
 import { makeRoom } from '../../common/make-room.ts';
 import { errorFor } from '../../common/problem.ts';
@@ -36,12 +36,14 @@ import type { Transcoder } from '../transcode/transcode.ts';
 import type { HostedKind, KindCatalog } from './kind-catalog.ts';
 import { type Membership, NotJoined, notJoined } from './membership.ts';
 import type { Outages } from './outages.ts';
-import { errorForApis } from './reply-errors.ts';
+import { errorForApis, wrongReplyType } from './reply-errors.ts';
 
 const EMPTY_TYPE = 'google.protobuf.Empty';
 const NO_BYTES = new Uint8Array(0);
 /** Maximum total size of the replies that wait for their conversion. */
 const MAX_WAITING_BYTES = 256 * 1024 ** 2;
+/** How long a call of a program without a reply does not count as sent, in ms. */
+const PROGRAM_REFUSAL_MS = 250;
 
 export interface GrainCallerOptions {
   readonly catalog: KindCatalog;
@@ -249,13 +251,14 @@ export class GrainCaller implements Clusters {
       }
       const { membership, kind } = located;
       const { grain } = membership.dialect;
-      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(located, call.method));
+      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(located, call));
       const message = method === undefined ? this.#bareMessage(call.messageType, call) : this.#grainMessage(grain, method, call);
       const typeProblem = method === undefined ? membership.typeProblem(message.typeName, kind) : undefined;
       if (typeProblem !== undefined) throw errorFor('BAD_REQUEST', typeProblem);
       // Release the body, which can be large: an async function keeps its parameters in memory while it waits.
       call = { ...call, body: NO_BYTES };
       const isProgram = membership.kinds.isProgram(kind);
+      if (isProgram && call.onSent !== undefined) call = { ...call, onSent: afterRefusals(call.onSent) };
       let received: unknown;
       isSent = true;
       try {
@@ -271,7 +274,8 @@ export class GrainCaller implements Clusters {
       // If a program does not reply, its actor replies with an error code such as TIMEOUT.
       if ('error' in reply)
         throw withOutcomeOf(received, (isProgram && errorForApis(reply.error)) || grainFailure(reply.error, `${kind}/${call.identity}`));
-      if (!('empty' in reply)) this.#checkReplyType(method, reply.typeName, call);
+      const isConverted = expectsReply && !call.ignoresReply && call.accept !== 'application/protobuf' && received.serializerId === 0;
+      if (!('empty' in reply)) this.#checkReplyType(method, reply.typeName, isConverted, call);
       makeRoom(this.#confirmedMs, MAX_KINDS);
       this.#confirmedMs.set(kind, performance.now());
       if (call.ignoresReply || !expectsReply) return this.#emptyReply(call);
@@ -286,11 +290,11 @@ export class GrainCaller implements Clusters {
     }
   }
 
-  /** Members call methods by their number. So if the schemas lack a method, another one has replied. @throws ProtogateError GRAIN_FAILED */
-  #checkReplyType(method: KindMethod | undefined, messageType: string, call: GrainCall): void {
-    if (method === undefined || method.output === messageType || this.#schemas.current.message(messageType) === undefined) return;
-    const text = `${call.method} of ${call.kind} replied with ${messageType} instead of ${method.output}: schemas must contain the .proto file of the members, with all methods in the same order`;
-    throw new ProtogateError('GRAIN_FAILED', text);
+  /** Members call methods by their number. So with the wrong schema, another method has replied. @throws ProtogateError GRAIN_FAILED */
+  #checkReplyType(method: KindMethod | undefined, typeName: string, isConverted: boolean, call: GrainCall): void {
+    if (method === undefined || method.output === typeName) return;
+    if (!isConverted && this.#schemas.current.message(typeName) === undefined) return;
+    throw wrongReplyType(call.kind, method, typeName);
   }
 
   #grainMessage(grain: Dialect['grain'], { index, input }: KindMethod, { contentType, body, isFromTemplate }: GrainCall): EncodedMessage {
@@ -324,9 +328,9 @@ export class GrainCaller implements Clusters {
   }
 
   /** For a method that was not resolved. @throws BAD_REQUEST with the reason */
-  #method({ kind, membership }: HostedKind, name: string): KindMethod {
+  #method({ kind, membership }: HostedKind, { kind: called, method: name }: GrainCall): KindMethod {
     const { current } = this.#schemas;
-    const service = current.serviceOf(kind, membership.name);
+    const service = this.#catalog.serviceOf(kind, membership.name, called);
     if (service === undefined) {
       const problem = findKindProblem(kind, membership.name, current, `call the method ${BARE_METHOD} with the header Grain-Type`);
       throw new KindNotDescribed(problem ?? { message: `no schema defines the kind ${kind}, and the module in \`host\` is not loaded` });
@@ -399,11 +403,16 @@ function grainFailure({ reason, message, metadata }: GrainErrorInfo, name: strin
   return new GrainError(reason, text, { metadata });
 }
 
+/** The actor of a program is part of a gateway. It can still refuse the call, for example because the program does not run. */
+function afterRefusals(onSent: () => void): () => void {
+  return () => void setTimeout(onSent, PROGRAM_REFUSAL_MS).unref();
+}
+
 function ignoreReply(): void {}
 
-/** Actors do not have to reply to a bare message. So it counts as delivered without a reply, and with an error as the reply. */
+/** Actors do not have to reply to a bare message. So it counts as delivered without a reply, and with an error as the reply, unless it was refused. */
 function ignoreNoReply(error: unknown): void {
-  if (!(error instanceof ProtogateError) || (error.code !== 'TIMEOUT' && error.code !== 'GRAIN_FAILED')) throw error;
+  if (!(error instanceof ProtogateError) || isNotApplied(error) || (error.code !== 'TIMEOUT' && error.code !== 'GRAIN_FAILED')) throw error;
 }
 
 function hasAny(headers: Headers): boolean {

@@ -31,9 +31,9 @@ export class PeerTypes {
 
   /** Tells why the members that host a kind cannot receive a type. Undefined if they can. */
   problemForHosts(typeName: string, kind: string, directory: KindDirectory): Problem | undefined {
-    const service = this.#serviceOf(kind);
+    const service = this.serviceOf(kind);
     // A kind without generated code has the types of the other kinds of its members.
-    const known = () => (service === undefined ? directory.kindsBeside(kind).map((other) => this.#serviceOf(other)) : [service]);
+    const known = () => (service === undefined ? directory.kindsBeside(kind).map((other) => this.serviceOf(other)) : [service]);
     return this.#problem(typeName, `the members that host ${kind}`, known);
   }
 
@@ -48,7 +48,7 @@ export class PeerTypes {
   /** Declares the types to the guard of the cluster. */
   declare({ remote }: Cluster, { kinds }: KindDirectory): void {
     const { schemas, logger } = this.#deps;
-    for (const name of [...kinds.flatMap((kind) => this.#serviceOf(kind) ?? []), ...this.#listedFiles])
+    for (const name of [...kinds.flatMap((kind) => this.serviceOf(kind) ?? []), ...this.#listedFiles])
       remote.guard.declareTypes(schemas.current.typesLinkedWith(name));
     for (const problem of this.methodProblems(kinds))
       limited(logger, 'peer types', problem, { maxLines: MAX_WARNINGS })?.error({}, problem);
@@ -66,8 +66,10 @@ export class PeerTypes {
     return isClusterDialect(this.#deps.dialect) ? this.#deps.config.wire.types : [];
   }
 
-  #serviceOf(kind: string): string | undefined {
-    return this.#deps.schemas.current.serviceOf(kind, this.#deps.config.name)?.name;
+  /** The service that the hosts of a kind contain. */
+  serviceOf(kind: string): string | undefined {
+    const { schemas, config } = this.#deps;
+    return schemas.current.kinds.isOnlySimilar(kind, config.name) ? undefined : schemas.current.serviceOf(kind, config.name)?.name;
   }
 
   /** @param known services and types that the programs contain */

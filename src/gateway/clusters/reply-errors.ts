@@ -3,6 +3,7 @@ import { isApiErrorCode, isRetryable, notApplied, ProtogateError } from '../../c
 import { GrainError } from '../../member/cluster/index.ts';
 import { codedErrorInfo, type GrainErrorInfo, withoutReason } from '../../member/dialects/index.ts';
 import { toApiError } from '../api/api-error.ts';
+import type { KindMethod } from '../api/cluster-client.ts';
 import type { Message } from '../nats/index.ts';
 import { printable } from '../nats/printable.ts';
 import { parsePayload } from '../transcode/json-text.ts';
@@ -103,4 +104,12 @@ function metadataOf({ metadata }: ErrorBody): Record<string, string> {
 
 function textOf(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
+}
+
+/** The reply to a method has another type than the schema says. */
+export function wrongReplyType(kind: string, { name, output }: KindMethod, typeName: string): ProtogateError {
+  return new ProtogateError('GRAIN_FAILED', `${name} of ${kind} replied with ${typeName} instead of ${output}`, {
+    remedy:
+      'schemas must contain the .proto file of the members, with all methods in the same order. If the kind has another service, name it in memberships[].kinds',
+  });
 }

@@ -8,6 +8,7 @@ import { UnhostedKinds } from '../clusters/unhosted-kinds.ts';
 import { HomeKind } from '../federation/home-kind.ts';
 import { conflictingMembers, describeConflict } from '../federation/offer.ts';
 import { findKindProblem } from '../schemas/kind-problem.ts';
+import { addKind } from '../schemas/kind-services.ts';
 import { type Check, type Finding, NotChecked, type Subject } from './check.ts';
 import { listed, problemIn } from './finding.ts';
 import { canHostKinds, hostsActors } from './role.ts';
@@ -46,11 +47,19 @@ function checkKinds(membership: Membership, subject: Subject): readonly Finding[
     const problem = prefixed(`no member hosts ${kind} (kinds of the membership ${name})`, catalog.hint(kind, name));
     findings.push({ ...problemIn(problem, 'write the name that `protogate kinds` shows'), status: 'warning' });
   }
-  const undefinedKinds = schemas.incomplete ? [] : kinds.kinds.filter((kind) => findKindProblem(kind, name, schemas.current) !== undefined);
-  const [first] = undefinedKinds;
-  if (first !== undefined) {
-    const detail = undefinedKinds.length > 1 ? `all such kinds: ${listed(undefinedKinds)}` : undefined;
-    findings.push({ ...problemIn(findKindProblem(first, name, schemas.current)!), status: 'warning', ...(detail && { detail }) });
+  const undescribed = schemas.incomplete ? [] : kinds.kinds.filter((kind) => findKindProblem(kind, name, schemas.current) !== undefined);
+  const isAmbiguous = (kind: string) => schemas.current.kinds.of(kind, name).length > 1;
+  for (const group of [undescribed.filter((kind) => !isAmbiguous(kind)), undescribed.filter(isAmbiguous)]) {
+    const [first] = group;
+    const detail = group.length > 1 ? `all such kinds: ${listed(group)}` : undefined;
+    if (first !== undefined)
+      findings.push({ ...problemIn(findKindProblem(first, name, schemas.current)!), status: 'warning', ...(detail && { detail }) });
+  }
+  for (const kind of kinds.kinds) {
+    const service = schemas.current.kinds.isOnlySimilar(kind, name) ? schemas.current.serviceOf(kind, name) : undefined;
+    if (service === undefined) continue;
+    const title = `the gateway guesses that ${service.name} describes the kind ${kind}`;
+    findings.push({ status: 'info', title, remedy: `if it does not, ${addKind(kind, false, name)}, or name another service there` });
   }
   const single = kinds.kinds.filter((kind) => kinds.hostsOf(kind).length === 1);
   if (single.length > 0 && isClusterDialect(membership.dialect))

@@ -87,7 +87,11 @@ export class Federation implements KindSource {
         home: from.dialect,
         methods: () => home.service?.methods,
         problemAtHome: (typeName) => from.typeProblem(typeName, home.fullName ?? entry.kind),
-        problemForCaller: (typeName, sent) => to.types.problemForCaller(typeName, entry.kind, [home.service?.name, sent]),
+        problemForCaller: (typeName, method, sent) => {
+          // A member that calls a method has a generated client.
+          const service = method === undefined ? from.types.serviceOf(entry.kind) : home.service?.name;
+          return to.types.problemForCaller(typeName, entry.kind, [service, sent]);
+        },
         check: (message) => transcoder.check(message),
         canReadErrors: () => to.cluster.remote.guard.canRead(to.dialect.grain.errorTypeName),
       });

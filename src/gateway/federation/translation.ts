@@ -5,6 +5,7 @@ import { EncodedMessage } from '../../member/actor/index.ts';
 import { argumentProblem } from '../../member/cluster/index.ts';
 import { type Dialect, GRAIN_RESPONSE, type GrainErrorInfo } from '../../member/dialects/index.ts';
 import type { KindMethod } from '../api/cluster-client.ts';
+import { wrongReplyType } from '../clusters/reply-errors.ts';
 import { whyNotProtobuf } from '../transcode/foreign-message.ts';
 
 /** The framework messages that need a translation: calls, empty replies and errors. */
@@ -23,7 +24,7 @@ export interface TranslationOptions {
   /** See `PeerTypes.problemForHosts`. */
   readonly problemAtHome: (typeName: string) => Problem | undefined;
   /** See `PeerTypes.problemForCaller`. @param sent the type of the request */
-  readonly problemForCaller: (typeName: string, sent: string | undefined) => Problem | undefined;
+  readonly problemForCaller: (typeName: string, method: KindMethod | undefined, sent: string | undefined) => Problem | undefined;
   /** Checks a message against its schema. @throws BAD_REQUEST */
   readonly check: (message: EncodedMessage) => void;
   /** Whether the callers can read the error reply of a grain. Kotlin programs can have this type, but usually do not. */
@@ -93,7 +94,7 @@ export class Translation {
         'GRAIN_FAILED',
         `${kind} sent a reply that callers in other clusters cannot read, because ${problem}: define the type in a .proto file`,
       );
-    if (!GRAIN_TYPE.test(reply.typeName)) return this.#readable(reply, sent);
+    if (!GRAIN_TYPE.test(reply.typeName)) return this.#readable(reply, method, sent);
     const read = home.grain.readReply(reply.typeName, reply.data, method?.output);
     // Callers in the same language get errors and null unchanged. They also know the output type, if no schema does.
     if (callers === home && !('typeName' in read && method !== undefined)) return copyOf(reply);
@@ -101,18 +102,21 @@ export class Translation {
       if (canReadErrors()) return callers.grain.errorReply(withRetryable(read.error));
       throw new ProtogateError('GRAIN_FAILED', read.error.message || read.error.reason);
     }
-    if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)), sent);
+    if ('empty' in read) return this.#readable(new EncodedMessage(method?.output ?? EMPTY_TYPE, new Uint8Array(0)), method, sent);
     if (read.typeName === GRAIN_RESPONSE)
       throw new ProtogateError(
         'GRAIN_FAILED',
         `${kind} has replied without the type of its output, and no schema describes the method: add the .proto file to \`schemas\` of the gateway`,
       );
-    return this.#readable(new EncodedMessage(read.typeName, read.data), sent);
+    return this.#readable(new EncodedMessage(read.typeName, read.data), method, sent);
   }
 
-  #readable(reply: EncodedMessage, sent: string | undefined): EncodedMessage {
+  #readable(reply: EncodedMessage, method: KindMethod | undefined, sent: string | undefined): EncodedMessage {
     const { kind, callers, problemForCaller } = this.#options;
-    const problem = problemForCaller(reply.typeName, sent);
+    // Old Go clients would decode any reply as the output.
+    if (!callers.grain.needsTypeName && method !== undefined && reply.typeName !== method.output)
+      throw wrongReplyType(kind, method, reply.typeName);
+    const problem = problemForCaller(reply.typeName, method, sent);
     if (problem !== undefined) throw errorFor('GRAIN_FAILED', prefixed(`${kind} has replied, but `, problem));
     try {
       return this.#checked(copyOf(reply), callers);

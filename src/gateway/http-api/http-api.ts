@@ -192,7 +192,7 @@ export class HttpApi {
     if (response.headersSent) {
       limited(this.#options.logger, 'http lost', body.code)?.warn(
         { code: body.code },
-        `a message over HTTP was lost: ${apiErrorOf(error).message}`,
+        `a message over HTTP ${body.outcome === 'not-applied' ? 'was lost' : 'has failed, or may be lost'}: ${apiErrorOf(error).message}`,
       );
       return;
     }

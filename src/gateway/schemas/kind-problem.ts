@@ -25,7 +25,10 @@ export function findKindProblem(kind: string, membership: string | undefined, sc
 
 /** Like `findKindProblem`, for a name that must be that of a service. */
 export function findServiceProblem(name: string, schemas: Schemas): Problem | undefined {
-  const found = schemas.kinds.named(name).map((service) => service.name);
+  const found = schemas.kinds
+    .named(name)
+    .slice(0, 5)
+    .map((service) => service.name);
   if (found.length > 1) return withRemedy(`${name} can mean the service ${found.join(' or ')}`, 'write the full name');
   if (found.length === 1 || schemas.hosted === undefined) return undefined;
   const services = schemas.services.map((service) => service.name);

@@ -71,15 +71,11 @@ export class Schemas {
       ...services.map((service) => [service.typeName, typesOf(service)] as const),
       ...[...linked].filter(([service]) => !ignoredNames.has(service)),
     ]);
-    const known = [...this.registry]
+    this.services = [...this.registry]
       .filter((type) => type.kind === 'service')
-      .map((service) => ({
-        service: { name: service.typeName, methods: methodsOf(service) },
-        isHosted: services.includes(service),
-        hasGoPackage: Boolean(service.file.proto.options?.goPackage),
-      }));
-    this.services = known.map(({ service }) => service);
-    this.kinds = new KindServices(known, settings);
+      .map((service) => ({ name: service.typeName, methods: methodsOf(service) }));
+    const hostedNames = services.map(({ typeName }) => typeName);
+    this.kinds = new KindServices(this.services, hostedNames, settings);
   }
 
   /**

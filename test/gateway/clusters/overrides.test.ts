@@ -16,9 +16,8 @@ const rig = await Rig.forFile({ jetStream: true });
 const TEXT = 'message Text { string text = 1; }';
 const rpc = (name: string) => `rpc ${name} (Text) returns (Text);`;
 const FILES = {
-  shop: `option go_package = "x/shop"; ${TEXT} service User { ${rpc('Buy')} } service Cart { ${rpc('Add')} } service night_watch { ${rpc('Ring')} }`,
-  blog: `option go_package = "x/blog"; ${TEXT} service User { ${rpc('Read')} ${rpc('Write')} }`,
-  web: `${TEXT} service Cart { ${rpc('Show')} }`,
+  shop: `${TEXT} service User { ${rpc('Buy')} } service Cart { ${rpc('Add')} } service night_watch { ${rpc('Ring')} }`,
+  blog: `${TEXT} service User { ${rpc('Read')} ${rpc('Write')} }`,
   plain: `${TEXT} message Reply { string text = 1; } message Other {}`,
 };
 for (const [name, text] of Object.entries(FILES))
@@ -39,7 +38,7 @@ function mirror(kind: string): ClusterKind {
   return { names: kind, create: () => ({ receive }) };
 }
 const go = await rig.join('go', { kinds: ['User', 'Cart', 'NightWatch', 'night-watch', 'Worker'].map(mirror), types: TYPES });
-await rig.join('go', { kinds: [mirror('Plain')], types: TYPES });
+await rig.join('go', { kinds: ['Plain', 'NIGHT-WATCH'].map(mirror), types: TYPES });
 await rig.join('cs', { dialect: 'csharp', kinds: [mirror('Remote')] });
 const cs = rig.membership('cs', { dialect: 'csharp' });
 
@@ -65,14 +64,11 @@ describe('the service of a kind', () => {
     const gateway = await start(t);
     for (const kind of ['NightWatch', 'night_watch', 'shop.night_watch', 'night-watch'])
       assert.deepEqual(await post(gateway, kind, 'Ring'), OK, kind);
-    // The Go generator does not accept the file of web.Cart.
-    for (const kind of ['Cart', 'shop.Cart']) assert.deepEqual(await post(gateway, kind, 'Add'), OK, kind);
-    assert.equal((await post(gateway, 'web.Cart', 'Show')).status, 404);
   });
 
   it('is named by the line that the error prints, if two packages have it', async (t) => {
     const undecided = await start(t);
-    assert.match((await post(undecided, 'shop.User', 'Buy')).message, /did you mean User\?/);
+    assert.deepEqual(await post(undecided, 'shop.User', 'Buy'), OK);
     const decided = await start(t, adviceIn(await post(undecided, 'User', 'Buy')));
     for (const kind of ['User', 'shop.User']) assert.deepEqual(await post(decided, kind, 'Buy'), OK, kind);
     assert.equal((await post(decided, 'blog.User', 'Read')).status, 404);
@@ -107,10 +103,23 @@ describe('the service of a kind', () => {
     assert.equal((await post(gateway, 'Cart', 'Add')).status, 403);
   });
 
+  it('cannot be chosen by a caller whose methods are limited, because Read of one service is Buy of the other', async (t) => {
+    const gateway = await start(t, {}, { access: [{ door: 'http', allow: ['Read'] }] });
+    assert.equal((await post(gateway, 'blog.User', 'Read')).status, 404);
+  });
+
   it('gives an offered kind its name, so two kinds with one service need another one', async (t) => {
     const federation = ['NightWatch', 'night-watch'].map((kind) => ({ kind, from: 'go', to: ['cs'] }));
     const memberships = [rig.membership('go'), cs];
     await assert.rejects(start(t, {}, { memberships, federation }), /federation\[1\]\.as: shop\.night_watch is already offered in cs/);
+  });
+
+  it('must be certain for an offered kind, because the gateway could not pass on the replies', async (t) => {
+    const federation = [{ kind: 'User', from: 'go', to: ['cs'] }];
+    await assert.rejects(
+      start(t, {}, { memberships: [rig.membership('go'), cs], federation }),
+      /User can be shop\.User or blog\.User: add/,
+    );
   });
 
   it('must exist', async (t) => {
@@ -124,7 +133,8 @@ describe('a kind without generated code', () => {
   it('gets the types of the other kinds of its members, and of no other member', async (t) => {
     const gateway = await start(t);
     assert.deepEqual(await post(gateway, 'Worker', '-', { 'Grain-Type': 'shop.Text' }), OK);
-    assert.equal((await post(gateway, 'Plain', '-', { 'Grain-Type': 'shop.Text' })).status, 400);
+    for (const kind of ['Plain', 'NIGHT-WATCH'])
+      assert.equal((await post(gateway, kind, '-', { 'Grain-Type': 'shop.Text' })).status, 400, kind);
   });
 
   it('gets all types of a file after the line that the error prints', async (t) => {
@@ -153,6 +163,13 @@ describe('a kind without generated code', () => {
     await eventually(() => replies.length > 0);
     assert.deepEqual(replies, ['plain.Reply']);
   });
+});
+
+it('a call that the actor of a program refuses does not get 202 first', async (t) => {
+  // On a busy machine, the refusal can take longer than the gateway waits.
+  const gateway = await start(t, {}, { memberships: [rig.membership('own')], nats: {}, programs: [{ kind: 'Cart', in: 'own' }] });
+  const headers = { prefer: 'respond-async', 'Grain-Type': 'shop.Text', 'Grain-Timeout': '30s' };
+  await eventually(async () => assert.equal((await post(gateway, 'Cart', '-', headers)).status, 422));
 });
 
 it('a call that is refused does not get 202 first', async (t) => {

@@ -199,3 +199,8 @@ describe('an error', () => {
     assert.deepEqual(csharp.grain.readReply(inCsharp!.typeName, inCsharp!.data), { error: { reason: 'SHED', message, metadata: {} } });
   });
 });
+
+it('a Go caller gets no reply of another type than the output, because old clients would not notice it', () => {
+  const reply = () => translation(go, csharp).reply(new EncodedMessage('shop.Other', data), methods[0]);
+  assert.throws(reply, { code: 'GRAIN_FAILED', message: /replied with shop\.Other instead of/ });
+});
