@@ -83,9 +83,15 @@ export interface LanguageOptions {
   readonly csharpNamespace?: string | undefined;
 }
 
+/** Whether the options show that only the grain generator of C# reads the services of a file. */
+export function isForCsharp({ goPackage, csharpNamespace }: LanguageOptions): boolean {
+  return csharpNamespace !== undefined && goPackage === undefined;
+}
+
 /** Whether a file was copied from Proto.Actor. The package does not show this, because users can also call theirs `actor`. */
 export function isProtoActorCopy(file: FileDescriptorProto, { goPackage = '', csharpNamespace = '' }: LanguageOptions): boolean {
   const isLibrary =
-    /protoactor-go\/(?:actor|remote|cluster|router)$/.test(goPackage) || /^Proto(?:$|\.Remote|\.Cluster)/.test(csharpNamespace);
+    /protoactor-go\/(?:actor|remote|cluster|router)$/.test(goPackage) ||
+    /^Proto(?:\.Remote|\.Cluster(?:\.Gossip|\.PubSub|\.Seed)?)?$/.test(csharpNamespace);
   return isLibrary && /^(?:actor|remote|cluster|router)(?:\.|$)/.test(file.package);
 }

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, posix, sep } from 'node:path';
 import { ProtogateError, toError } from '../../common/errors.ts';
-import { OWN_FOLDER, PROTOC_FILES, protoActorFiles } from './built-in-files.ts';
+import { isForCsharp, OWN_FOLDER, PROTOC_FILES, protoActorFiles } from './built-in-files.ts';
 import { type Import, type ParsedProto, parseProto } from './proto-parser.ts';
 import { refusal } from './schema-source.ts';
 import { findAsCsharp, findAsProtoc, type Reference, referencesIn, type TypeFile, typesIn } from './type-names.ts';
@@ -21,10 +21,20 @@ export interface ParsedFile extends ProtoFile, ParsedProto, TypeFile {
   readonly needs: readonly Reference[];
 }
 
-/** Files that an import can mean. Without `isGuess`, they have exactly the path of the import, and the nearest one comes first. */
+/** Files that an import can mean. */
 interface Candidates {
-  readonly files: readonly ProtoFile[];
-  readonly isGuess?: boolean;
+  /** They have the path of the import, from the folder of the importer or a folder around it. The nearest one comes first. */
+  readonly own: readonly ProtoFile[];
+  /** They have the path of the import, from an import folder or an import root. */
+  readonly exact: readonly ProtoFile[];
+  /** Only their file name is right. */
+  readonly similar: readonly ProtoFile[];
+}
+
+/** The file of an import. Without `isCertain`, it is outside of the folders of the importer and can belong to another application. */
+interface FoundFile {
+  readonly file: ParsedFile;
+  readonly isCertain: boolean;
 }
 
 /**
@@ -41,7 +51,8 @@ export class ProtoFiles {
   /** The listed files by their file names in lower case. */
   readonly #byName = new Map<string, ProtoFile[]>();
   readonly #parsed = new Map<string, ParsedFile>();
-  readonly #candidates = new Map<string, readonly Candidates[]>();
+  readonly #candidates = new Map<string, Candidates>();
+  readonly #shown = new Map<ParsedFile, readonly ParsedFile[]>();
 
   constructor(listed: readonly ProtoFile[], importFolders: readonly string[]) {
     this.#listed = new Map(listed.toReversed().map((file) => [file.path, file]));
@@ -87,44 +98,98 @@ export class ProtoFiles {
 
   /**
    * Finds the file of the user that an import means. The folders of the compiler are in a project file or a script, so they are unknown.
-   * The order keeps two applications apart: the folder of the importer and those around it, the import folders, the rest of its import root,
-   * and then the other roots.
+   * The folder of the importer and those around it come first. This keeps two applications apart.
    *
    * @throws ProtogateError CONFIG_INVALID
    */
-  find(importer: ParsedFile, imported: Import): ParsedFile | undefined {
+  find(importer: ParsedFile, imported: Import): FoundFile | undefined {
+    const name = pathOf(imported);
     // The files of a folder often have the same imports.
-    const key = JSON.stringify([importer.importRoot, dirname(importer.path), imported.name]);
-    const groups = this.#candidates.get(key) ?? this.#candidatesFor(importer, imported.name);
-    this.#candidates.set(key, groups);
-    for (const { files, isGuess } of groups) {
-      const parsed = files.filter(({ path }) => path !== importer.path).map((file) => this.parse(file));
-      if (parsed.length === 0) continue;
-      const found = isGuess ? guess(importer, imported, parsed) : parsed.sort((a, b) => benefit(importer, b) - benefit(importer, a))[0];
-      if (found) return found;
-    }
-    return undefined;
+    const key = JSON.stringify([importer.importRoot, dirname(importer.path), name]);
+    const candidates = this.#candidates.get(key) ?? this.#candidatesFor(importer, name);
+    this.#candidates.set(key, candidates);
+    const rate = (files: readonly ProtoFile[]) =>
+      files.filter(({ path }) => path !== importer.path).map((file) => this.#rate(importer, name, this.parse(file)));
+    const [own] = rate(candidates.own).sort((a, b) => b.benefit - a.benefit);
+    if (own && !own.failsInProtoc) return { file: own.file, isCertain: true };
+
+    // A file without a needed type does not count. Otherwise it could hide that the right file is missing.
+    const exact = rate(candidates.exact).filter(
+      ({ file, rule }) => rule !== Rule.none || imported.isPublic || this.isForImportsOnly(file.path),
+    );
+    const [best, ...others] = [...exact, ...rate(candidates.similar).filter(({ rule }) => rule !== Rule.none)]
+      .filter(({ rule, failsInProtoc }) => !own || (rule === Rule.protoc && !failsInProtoc))
+      .sort((a, b) => b.rule - a.rule || b.nearness - a.nearness || b.benefit - a.benefit);
+    if (best === undefined) return own && { file: own.file, isCertain: true };
+    const isTie = ({ rule, nearness }: Rating): boolean =>
+      rule === best.rule
+        ? nearness === best.nearness && (rule !== Rule.none || imported.isPublic)
+        : nearness > best.nearness && rule === Rule.csharp && isForCsharp(importer);
+    const rival = others.find((other) => isTie(other) && this.#differ(other.file, best.file));
+    if (rival === undefined) return { file: best.file, isCertain: false };
+    const problem = `import "${name}" can mean ${best.file.path} or ${rival.file.path}`;
+    const remedy =
+      'write more of its path or the full names of its types, or have only the right folder in schemaImports (gen and init: --include)';
+    throw refusal(importer.path, imported.line, problem, remedy);
   }
 
-  #candidatesFor(importer: ProtoFile, name: string): readonly Candidates[] {
+  #candidatesFor(importer: ProtoFile, name: string): Candidates {
     const { importRoot } = importer;
     const at = (folder: string, root = folder): ProtoFile => ({ path: join(folder, name), importRoot: root });
-    const canImport = (file: ProtoFile): boolean => this.#canImport(importer, file.path);
-    const each = (folders: readonly string[]) => folders.map((folder) => ({ files: [at(folder)] }));
+    const allowed = (files: readonly ProtoFile[]) => files.filter(({ path }) => this.#canImport(importer, path));
     const around: ProtoFile[] = [];
     for (let folder = dirname(importer.path); ; folder = dirname(folder)) {
       around.push(at(folder, importRoot), at(join(folder, 'vendor')));
       if (folder.length <= importRoot.length) break;
     }
-    const sameName = this.#byName.get(posix.basename(name).toLowerCase()) ?? [];
-    const groups: readonly Candidates[] = [
-      { files: around },
-      ...each(this.#importFolders),
-      { files: sameName.filter((file) => file.importRoot === importRoot), isGuess: true },
-      ...each(this.#roots),
-      { files: sameName.filter((file) => file.importRoot !== importRoot), isGuess: true },
-    ];
-    return groups.map((group) => ({ ...group, files: group.files.filter(canImport) })).filter(({ files }) => files.length > 0);
+    return {
+      own: allowed(around),
+      exact: allowed([...this.#importFolders, ...this.#roots].map((folder) => at(folder))),
+      similar: allowed(this.#byName.get(posix.basename(name).toLowerCase()) ?? []),
+    };
+  }
+
+  #rate(importer: ParsedFile, name: string, file: ParsedFile): Rating {
+    const shown = this.#shownBy(file);
+    const rules = importer.needs.map((need) =>
+      findAsProtoc(need, shown) ? Rule.protoc : findAsCsharp(need, shown) ? Rule.csharp : Rule.none,
+    );
+    const folders = importer.path.split(sep);
+    const hasPath = file.path.toLowerCase().endsWith(join(sep, name).toLowerCase());
+    const commonFolders = file.path.split(sep).findIndex((part, i) => part !== folders[i]);
+    const isInImportFolder = this.#importFolders.some((folder) => join(folder, name) === file.path);
+    return {
+      file,
+      rule: rules.reduce<number>((best, rule) => Math.max(best, rule), Rule.none),
+      benefit: rules.reduce<number>((sum, rule) => sum + rule, 0),
+      nearness: (hasPath ? folders.length : 0) + commonFolders + (isInImportFolder ? 0.5 : 0),
+      failsInProtoc: importer.needs.some(({ place }, i) => place !== 'rpc' && rules[i] === Rule.csharp),
+    };
+  }
+
+  /** A file and its public imports. */
+  #shownBy(file: ParsedFile): readonly ParsedFile[] {
+    const known = this.#shown.get(file);
+    if (known) return known;
+    // This ends a cycle of imports.
+    this.#shown.set(file, [file]);
+    const found = file.imports.flatMap((imported) => (imported.isPublic && this.find(file, imported)?.file) || []);
+    const shown = [...new Set([file, ...found.flatMap((each) => this.#shownBy(each))])];
+    this.#shown.set(file, shown);
+    return shown;
+  }
+
+  #differ(...files: readonly [ParsedFile, ParsedFile]): boolean {
+    // `mergeDefinitions` compares the types of listed files that have one package.
+    const areListed = files.flatMap((file) => this.#shownBy(file)).every(({ path }) => this.isListed(path));
+    const definitionsOf = (shown: ParsedFile): unknown => {
+      if (areListed) return shown.file.package;
+      // Linking changes the type names in `shown.file`.
+      const { package: scope, messageType, enumType } = this.#read(shown).file;
+      return [scope, messageType, enumType];
+    };
+    const [one, other] = files.map((file) => JSON.stringify(this.#shownBy(file).map(definitionsOf)));
+    return one !== other;
   }
 
   /** A listed file that has the type. Only errors use it. */
@@ -168,27 +233,25 @@ function builtInPath(path: string): string {
   return join(BUILT_IN_ROOT, 'protoactor', path.slice(OWN_FOLDER.length).replace(/^.(?:common|imports)/, ''));
 }
 
-/** Selects among files with the right file name in other folders. Only a file with a type that the importer needs can be meant. */
-function guess(importer: ParsedFile, { name, line }: Import, files: readonly ParsedFile[]): ParsedFile | undefined {
-  const folders = importer.path.split(sep);
-  const ranked = files
-    .map((file) => {
-      const hasName = file.path.toLowerCase().endsWith(join(sep, name).toLowerCase());
-      const commonFolders = file.path.split(sep).findIndex((part, i) => part !== folders[i]);
-      return { file, rank: [Number(hasName), commonFolders, benefit(importer, file)] as const };
-    })
-    .filter(({ file, rank }) => rank[2] > 0 || (rank[0] > 0 && file.imports.some(({ isPublic }) => isPublic)))
-    .sort(({ rank: a }, { rank: b }) => b[0] - a[0] || b[1] - a[1] || b[2] - a[2]);
-  const [best] = ranked;
-  const rival = ranked.find(({ file, rank }) => String(rank) === String(best?.rank) && file.file.package !== best?.file.file.package);
-  if (rival === undefined) return best?.file;
-  const problem = `import "${name}" can mean ${best?.file.path} or ${rival.file.path}`;
-  throw refusal(importer.path, line, problem, 'write more of its path, or add the right folder to schemaImports (gen and init: --include)');
+/** The path of an import, without backslashes and `./`. */
+export function pathOf({ name }: Import): string {
+  return posix.normalize(name.replaceAll('\\', '/'));
 }
 
-/** How much a file helps an importer. A name that protoc would find counts twice. */
-function benefit({ needs }: ParsedFile, file: ParsedFile): number {
-  return needs.reduce((sum, reference) => sum + (findAsProtoc(reference, [file]) ? 2 : findAsCsharp(reference, [file]) ? 1 : 0), 0);
+/** The rule that finds a type in a file. The higher number is the better evidence. */
+const Rule = { none: 0, csharp: 1, protoc: 2 } as const;
+
+/** How well a file fits an import. */
+interface Rating {
+  readonly file: ParsedFile;
+  /** The best `Rule` for a type that the importer needs. */
+  readonly rule: number;
+  /** The sum of `Rule` for all these types. */
+  readonly benefit: number;
+  /** The whole path of the import counts most, then the folders in common with the importer, then an import folder. */
+  readonly nearness: number;
+  /** Whether only the rule of C# finds the type of a field in it. */
+  readonly failsInProtoc: boolean;
 }
 
 /** Refuses named pipes: reading one blocks the process until another program writes to it. */

@@ -3,8 +3,8 @@ import { FieldDescriptorProto_Type as FieldType } from '@bufbuild/protobuf/wkt';
 import { toError } from '../../common/errors.ts';
 import { integerOf, type Tokens } from './proto-tokens.ts';
 
-/** Options that change bytes, JSON, generated code or the service of a kind. Others are ignored, so their imports can be missing. */
-const SUPPORTED = /^(?:allow_alias|deprecated|go_package|idempotency_level|jstype|message_set_wire_format|packed|features\.\w+)$/;
+/** Options that change bytes, JSON or generated code. Others are ignored, so their imports can be missing. */
+const SUPPORTED = /^(?:allow_alias|deprecated|idempotency_level|jstype|message_set_wire_format|packed|features\.\w+)$/;
 
 /** The options of a definition in a `.proto` file. */
 export class Options {

@@ -1,10 +1,10 @@
-import { posix, relative, sep } from 'node:path';
+import { relative, sep } from 'node:path';
 import { FieldDescriptorProto_Type as FieldType, type FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { excerpt } from '../../common/excerpt.ts';
 import { nearest } from '../../common/nearest.ts';
 import { type Problem, withRemedy } from '../../common/problem.ts';
-import { isProtoActorCopy, PROTOC_FILES, protoActorFiles, protocName } from './built-in-files.ts';
-import { BUILT_IN_ROOT, type ParsedFile, type ProtoFile, ProtoFiles } from './proto-files.ts';
+import { isForCsharp, isProtoActorCopy, PROTOC_FILES, protoActorFiles, protocName } from './built-in-files.ts';
+import { BUILT_IN_ROOT, type ParsedFile, type ProtoFile, ProtoFiles, pathOf } from './proto-files.ts';
 import type { Import } from './proto-parser.ts';
 import { nameIn, placeOf, refusal, type SchemaSource, shortNameOf } from './schema-source.ts';
 import { type FoundType, findAsCsharp, findAsProtoc, type Reference, type TypeFile, typesIn } from './type-names.ts';
@@ -32,19 +32,21 @@ export function readProtoSources(listed: readonly ProtoFile[], importFolders: re
     const { path, importRoot, file, types } = parsed;
     const isBuiltIn = importRoot === BUILT_IN_ROOT;
     const imports = new Set<LinkedFile>();
+    const certain: LinkedFile[] = [];
     const publicImports: LinkedFile[] = [];
     const missing: Import[] = [];
     /** Files of Proto.Actor come last: the user's file with such a name can be a copy, or something else. */
     const fallbacks: LinkedFile[] = [];
     importers.add(parsed);
     for (const written of parsed.imports) {
-      const imported = { ...written, name: posix.normalize(written.name.replaceAll('\\', '/')) };
-      const ofProtoc = PROTOC_SOURCES.get(protocName(imported.name));
-      const found = ofProtoc || isBuiltIn ? undefined : files.find(parsed, imported);
-      if (found && importers.has(found))
-        throw refusal(path, written.line, `the file imports itself through ${found.path}`, 'remove one of these imports');
-      const target = ofProtoc ?? (found && link(found));
-      const builtIn = files.builtInFor(imported.name).map(link);
+      const name = pathOf(written);
+      const ofProtoc = PROTOC_SOURCES.get(protocName(name));
+      const found = ofProtoc || isBuiltIn ? undefined : files.find(parsed, written);
+      if (found && importers.has(found.file))
+        throw refusal(path, written.line, `the file imports itself through ${found.file.path}`, 'remove one of these imports');
+      const target = ofProtoc ?? (found && link(found.file));
+      const builtIn = files.builtInFor(name).map(link);
+      if (target && (ofProtoc || (found?.isCertain && builtIn.length === 0))) certain.push(target);
       if (target) imports.add(target);
       else missing.push(written);
       fallbacks.push(...builtIn);
@@ -59,7 +61,8 @@ export function readProtoSources(listed: readonly ProtoFile[], importFolders: re
     imports.forEach(show);
     const doubts: Problem[] = [];
     const linked = new Set(isBuiltIn ? [] : messagesOf(parsed));
-    for (const imported of imports) for (const name of imported.linked) linked.add(name);
+    // A Go member can crash if it gets a type that it does not have. So any other import counts only if the file uses it.
+    const proven = new Set(certain);
     const own: LinkedFile = {
       origin: path,
       role: isBuiltIn ? 'builtIn' : files.isListed(path) ? 'listed' : files.isForImportsOnly(path) ? 'imported' : 'beside',
@@ -69,21 +72,23 @@ export function readProtoSources(listed: readonly ProtoFile[], importFolders: re
     };
     const all = [own, ...visible, ...fallbacks];
     const direct = [own, ...imports];
-    const unknown = missing.find(({ name }) => protoActorFiles(name.replaceAll('\\', '/')).length === 0);
+    const unknown = missing.find((imported) => protoActorFiles(pathOf(imported)).length === 0);
     for (const reference of parsed.references) {
       if (reference.place === 'mapEntry') {
         reference.set(nameIn(reference.scope, reference.name));
         continue;
       }
-      const found = resolve(reference, parsed, { all, direct, unknown }, doubts);
+      const found = resolve(reference, parsed, { all, direct, certain, unknown }, doubts);
       if (found === undefined) throw notFound(reference, parsed, missing, all, files);
       const type = found.home.types.get(found.fullName) as FieldType;
       if (reference.place !== 'field' && type !== FieldType.MESSAGE)
         throw refusal(path, parsed.lines.get(reference.user), `${found.fullName} is an enum`, 'write a message type here');
       reference.set(found.fullName, type);
       if (reference.place === 'rpc') linked.add(found.fullName);
+      if (visible.has(found.home)) proven.add(found.home);
       if (found.home !== own && (!visible.has(found.home) || found.home.role === 'builtIn')) imports.add(found.home);
     }
+    for (const imported of proven) for (const name of imported.linked) linked.add(name);
     file.name = relative(importRoot, path).split(sep).join('/');
     const ordered = [...imports];
     file.publicDependency = ordered.flatMap((imported, i) => (publicImports.includes(imported) ? [i] : []));
@@ -108,35 +113,51 @@ interface Visible {
   readonly all: readonly LinkedFile[];
   /** Without the public imports of its imports. */
   readonly direct: readonly LinkedFile[];
+  /** The imports that cannot be files of another application. */
+  readonly certain: readonly LinkedFile[];
   /** An import that is missing, and not a file of Proto.Actor. */
   readonly unknown: Import | undefined;
 }
 
 /**
  * Messages are always compiled by protoc. But the grain generator of C# has its own rule for the types of methods. If the two rules find
- * different types, the option `go_package` shows that the Go generator reads the file.
+ * different types, that rule is used only if the options of the file show that it is for C#.
+ *
+ * @throws ProtogateError CONFIG_INVALID if a missing file can have the right type
  */
 function resolve(
   reference: Reference,
   parsed: ParsedFile,
-  { all, direct, unknown }: Visible,
+  { all, direct, certain, unknown }: Visible,
   doubts: Problem[],
 ): FoundType<LinkedFile> | undefined {
+  const { name, place, user } = reference;
   const ofProtoc = findAsProtoc(reference, all);
-  if (reference.place !== 'rpc') return ofProtoc ?? (unknown ? undefined : findAsCsharp(reference, all));
-  const ofCsharp = findAsCsharp(reference, ofProtoc ? direct : all);
-  const isGo = parsed.goPackage !== undefined;
-  const found = isGo ? (ofProtoc ?? ofCsharp) : (ofCsharp ?? ofProtoc);
+  const ofCsharp = ofProtoc && place !== 'rpc' ? undefined : findAsCsharp(reference, ofProtoc ? direct : all);
+  const found = isForCsharp(parsed) ? (ofCsharp ?? ofProtoc) : (ofProtoc ?? ofCsharp);
+  if (found === undefined) return undefined;
+  const isGuess = found.home.role !== 'builtIn' && found.home !== all[0] && !certain.includes(found.home);
+  const isReadByProtoc = place !== 'rpc' || parsed.goPackage !== undefined;
+  const scope = ofProtoc?.home.file.package;
+  const isInOuterPackage = scope !== undefined && scope !== parsed.file.package && ofProtoc?.fullName === nameIn(scope, name);
+  if (ofProtoc ? unknown && isInOuterPackage : isReadByProtoc && (unknown || isGuess)) {
+    const other = unknown ? `the missing import "${excerpt(unknown.name)}"` : 'another file with that name';
+    const problem = `${name} can mean ${found.fullName} in ${found.home.origin}, or a type in ${other}`;
+    const remedy = `write .${found.fullName}, or add the folder where the import begins to schemaImports (gen and init: --include)`;
+    throw refusal(parsed.path, parsed.lines.get(user), problem, remedy);
+  }
   const doubt = (reason: string): void => {
-    const place = placeOf(parsed.path, parsed.lines.get(reference.user));
-    const problem = `${place}: ${reference.name} is read as ${found?.fullName}, but ${reason}`;
+    const problem = `${placeOf(parsed.path, parsed.lines.get(user))}: ${name} is read as ${found.fullName}, but ${reason}`;
     // A method can have the name twice.
     if (doubts.at(-1)?.summary !== problem) doubts.push(withRemedy(problem, 'write the full name of the type, with a dot before it'));
   };
-  if (found && !ofProtoc && unknown) doubt(`the missing import "${excerpt(unknown.name)}" can also define it`);
-  else if (ofProtoc && ofCsharp && ofProtoc.fullName !== ofCsharp.fullName) {
-    if (!isGo) doubt(`protoc reads it as ${ofProtoc.fullName}`);
-    else if (parsed.csharpNamespace !== undefined) doubt(`the grain generator of C# reads it as ${ofCsharp.fullName}`);
+  if (ofProtoc === undefined) {
+    if (unknown) doubt(`the missing import "${excerpt(unknown.name)}" can also define it`);
+    else if (isReadByProtoc || (isGuess && !isForCsharp(parsed))) doubt('protoc does not find it');
+  } else if (ofCsharp && ofProtoc.fullName !== ofCsharp.fullName) {
+    if (found === ofCsharp) doubt(`protoc reads it as ${ofProtoc.fullName}`);
+    else if (parsed.goPackage === undefined || parsed.csharpNamespace !== undefined)
+      doubt(`the grain generator of C# reads it as ${ofCsharp.fullName}`);
   }
   return found;
 }

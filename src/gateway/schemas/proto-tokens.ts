@@ -13,10 +13,13 @@ export interface Token {
   trailing: string;
 }
 
-/** The grain generator of C# also accepts spaces outside of ASCII. Names with other letters are read whole, for the error. */
+/**
+ * The grain generator of C# also accepts spaces outside of ASCII. Names with other letters are read whole, for the error. As in protoc, only
+ * LF ends a line. A dot in the pattern would also stop at CR, U+2028 and U+2029.
+ */
 const TOKEN =
-  /(\s+)|(\/\/.*|\/\*[\s\S]*?\*\/)|([\p{L}_][\p{L}\d_]*(?:\.[\p{L}_][\p{L}\d_]*)*)|(0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*')|\/\*|[\s\S]/gu;
-const ESCAPE = /\\([0-7]{1,3}|[xX][\da-fA-F]{1,2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4}|.)/;
+  /(\s+)|(\/\/[^\n]*|\/\*[\s\S]*?\*\/)|([\p{L}_][\p{L}\d_]*(?:\.[\p{L}_][\p{L}\d_]*)*)|(0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)|("(?:\\[^\n]|[^"\\\n])*"|'(?:\\[^\n]|[^'\\\n])*')|\/\*|[\s\S]/gu;
+const ESCAPE = /\\([0-7]{1,3}|[xX][\da-fA-F]{1,2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4}|.)/s;
 const CONTROLS: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
 /** Reads the tokens of a `.proto` file. All methods throw ProtogateError CONFIG_INVALID with the file and the line. */
@@ -29,7 +32,7 @@ export class Tokens {
     this.#origin = origin;
     let line = 1;
     let leading = '';
-    for (const [found, space, comment, name, number, string] of text.replace(/\r\n?/g, '\n').matchAll(TOKEN)) {
+    for (const [found, space, comment, name, number, string] of text.replace(/\r\n/g, '\n').matchAll(TOKEN)) {
       const lineEnds = found.includes('\n') ? found.split('\n').length - 1 : 0;
       const previous = this.#all.at(-1);
       if (found === '/*') throw refusal(origin, line, 'the comment has no end', 'add */');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { Schemas } from '../../../src/gateway/schemas/schemas.ts';
 import { withFolder } from './shop.ts';
@@ -19,6 +19,7 @@ const service = (type: string) => `service S { rpc Run(${type}) returns (${type}
 const inputOf = (schemas: Schemas, name: string) => schemas.services.find((each) => each.name === name)?.methods[0]?.input;
 const fieldsOf = (schemas: Schemas, name: string) => schemas.message(name)?.fields.map((field) => field.name);
 const EMPTY = 'import "google/protobuf/empty.proto";';
+const CSHARP = 'option csharp_namespace = "App";';
 
 describe('imports of schemas', () => {
   it('know the files of Proto.Actor under the names that applications use', () => {
@@ -112,6 +113,85 @@ describe('imports of schemas', () => {
     assert.equal(inputOf(load(files), 'S'), 'Top');
   });
 
+  it('select among other folders by the rule of protoc, then by distance, and never by order', () => {
+    const job = (scope: string, field = '') => `package ${scope}; message Job { ${field} }`;
+    const user = `package shop; import "common.proto"; ${service('Job')}`;
+    const read = (files: Files, text = user) => {
+      const folders = Object.keys(files).map(dirname);
+      const [one, other] = [folders, folders.toReversed()].map((order) =>
+        load({ ...files, 'shop/api/a.proto': text }, ['shop/api'], order),
+      );
+      assert.deepEqual(fieldsOf(one as Schemas, 'shop.Job'), fieldsOf(other as Schemas, 'shop.Job'));
+      return [inputOf(one as Schemas, 'shop.S'), ...(fieldsOf(one as Schemas, 'shop.Job') ?? []), one?.doubts.length];
+    };
+    const right = job('shop', 'int32 right = 1;');
+    const billing = { 'shop/x/common.proto': job('billing') };
+    for (const files of [
+      { ...billing, 'lib/common.proto': right },
+      { ...billing, 'lib/common.proto': 'import public "job.proto";', 'lib/job.proto': right },
+      { 'x/common.proto': job('shop'), 'shop/inc/common.proto': right },
+      { 'x/common.proto': `/* a copy */ ${right}`, 'y/common.proto': right },
+    ])
+      assert.deepEqual(read(files), ['shop.Job', 'right', 0]);
+    const tie = /a\.proto:1: import "common\.proto" can mean .* or /;
+    assert.throws(() => read({ 'x/common.proto': job('shop'), 'y/common.proto': right }), tie);
+    assert.throws(() => read({ ...billing, 'lib/common.proto': right }, `${user} ${CSHARP}`), tie);
+    // The right file is missing.
+    assert.deepEqual(read(billing), ['billing.Job', 1]);
+    for (const more of ['option go_package = "shop";', 'message M { Job job = 1; }'])
+      assert.throws(() => read(billing, `${user} ${more}`), /a\.proto:1: Job can mean billing\.Job in .*schemaImports/);
+  });
+
+  it('give a field the type that only C# finds as the last choice, with a warning', () => {
+    const files = { 'a/a.proto': 'package a; import "t.proto"; message M { T t = 1; }', 'a/t.proto': 'package x; message T {}' };
+    const read = (schemas: Schemas) => [schemas.message('a.M')?.fields[0]?.message?.typeName, schemas.doubts.length];
+    assert.deepEqual(read(load(files)), ['x.T', 1]);
+    assert.deepEqual(read(load({ ...files, 'b/t.proto': 'package a; message T {}' })), ['a.T', 0]);
+  });
+
+  it('count as known to a member only if they are certain or used', () => {
+    const files = {
+      'app/a.proto': `import "actor.proto"; import "near.proto"; import "far.proto"; import "used.proto"; message M { actor.PID p = 1; U u = 2; } ${service('M')}`,
+      'app/near.proto': 'message Near {}',
+      'other/actor.proto': 'package movies; message Cast {}',
+      'other/far.proto': 'message Far {}',
+      'other/used.proto': 'message U {} message V {}',
+    };
+    assert.deepEqual([...load(files, ['app', 'other']).typesLinkedWith('S')].sort(), ['M', 'Near', 'U', 'V']);
+  });
+
+  it('cannot be missing if they can hide a type of an outer package', () => {
+    const files = { 'outer.proto': 'message Add {}', 'own.proto': 'package a; message Own {}' };
+    const head = `package a; import "outer.proto"; import "own.proto"; import "gone.proto"; ${EMPTY}`;
+    const read = (text: string) => load({ ...files, 'a.proto': `${head} ${text}` });
+    for (const text of [service('Add'), 'message M { Add add = 1; }'])
+      assert.throws(() => read(text), /a\.proto:1: Add can mean Add in .*outer\.proto.*"gone\.proto".*write \.Add/);
+    const apart = {
+      'app/outer.proto': 'message Add {}',
+      'app/a.proto': `${head} ${service('Add')}`,
+      'other/gone.proto': '',
+      'app/own.proto': '',
+    };
+    assert.throws(() => load(apart, ['app', 'other']), /the missing import "gone\.proto"/);
+    for (const type of ['.Add', 'Own', 'google.protobuf.Empty']) assert.deepEqual(read(service(type)).doubts, []);
+  });
+
+  it('keep the services of a file whose namespace only begins like that of Proto.Actor', () => {
+    for (const name of ['Proto.ClusterDemo', 'Proto.Cluster.Demo', 'Proto.RemoteControl'])
+      assert.equal(
+        load({ 'a.proto': `package cluster; option csharp_namespace = "${name}"; message M {} ${service('M')}` }).services.length,
+        1,
+      );
+  });
+
+  it('have lines that end only at LF, as in protoc', () => {
+    for (const end of ['\r', '\u2028', '\u2029']) {
+      const text = `option java_package = "a${end}b"; message M { // old:${end} int32 a = 1;\r\n int32 b = 2; /* ${end} */ }`;
+      assert.deepEqual(fieldsOf(load({ 'a.proto': text }), 'M'), ['b']);
+      assert.throws(() => load({ 'a.proto': `${text} nonsense` }), /a\.proto:2: /);
+    }
+  });
+
   it('read only the imported files of import folders, vendor, bin and obj, and take no kinds from them', () => {
     const files = {
       'app/a.proto': `import "lib/l.proto"; import "example.org/v.proto"; message M { v.V v = 1; } ${service('lib.L')}`,
@@ -147,7 +227,8 @@ describe('type names of methods', () => {
 
   it('cause a warning if they can have two meanings', () => {
     const both = 'import "b.proto"; import "a.proto";';
-    assert.deepEqual(read(both, 'M'), ['x.b.M', 'protoc reads it as a.M']);
+    assert.deepEqual(read(`${both} ${CSHARP}`, 'M'), ['x.b.M', 'protoc reads it as a.M']);
+    assert.deepEqual(read(both, 'M'), ['a.M', 'the grain generator of C# reads it as x.b.M']);
     assert.deepEqual(read(`${both} option go_package = "a";`, 'M'), ['a.M']);
     assert.deepEqual(read(`import "gone.proto"; ${EMPTY}`, 'Empty'), [
       'google.protobuf.Empty',
