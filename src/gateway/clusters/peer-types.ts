@@ -61,7 +61,7 @@ export class PeerTypes {
     return [...new Set(kinds)].flatMap((kind) => findSharedArgument(schemas.current.serviceOf(kind, config.name))?.message ?? []);
   }
 
-  /** The types of `wire.types` that stand for their files. Kotlin programs register each file themselves. */
+  /** The types of `wire.types` that allow their whole files. Kotlin programs register each file themselves. */
   get #listedFiles(): readonly string[] {
     return isClusterDialect(this.#deps.dialect) ? this.#deps.config.wire.types : [];
   }
@@ -83,7 +83,7 @@ export class PeerTypes {
     const line = `wire: { types: [${[...config.wire.types, typeName].join(', ')}] }`;
     const addFile = schemas.current.message(typeName) === undefined ? 'add the .proto file of the kind to schemas; otherwise, ' : '';
     return withRemedy(
-      `${who} may not have the type ${typeName}, and an unknown type can end their process`,
+      `${who} can lack the type ${typeName}, and an unknown type can end their process`,
       `${addFile}if their program contains it, add \`${line}\` to the membership ${config.name}`,
     );
   }

@@ -142,7 +142,7 @@ const membership = z
         types: z
           .array(text())
           .describe(
-            'Additional Protobuf types that the programs of the Go members or Kotlin nodes contain; in Go, a type stands for its whole file',
+            'Additional Protobuf types that the programs of the Go members or Kotlin nodes contain; in Go, a type allows its whole file',
           )
           .prefault([]),
         replies: replyForm()

@@ -125,7 +125,7 @@ export class WireGuard {
   }
 
   /**
-   * Declares that the node at an address has a type that other peers may not have, for example because it waits for a reply of this type.
+   * Declares that the node at an address has a type that other peers can lack, for example because it waits for a reply of this type.
    * Call it before each such message: the guard forgets old declarations.
    */
   declareTypeAt(address: string, typeName: string): void {

@@ -97,7 +97,7 @@ describe('the service of a kind', () => {
     assert.equal((await post(gateway, 'shop.Cart', 'Add')).status, 404);
   });
 
-  it('stands for its kind in an access rule', async (t) => {
+  it('means its kind in an access rule', async (t) => {
     const gateway = await start(t, {}, { access: [{ door: 'http', kinds: ['shop.night_watch'] }] });
     assert.deepEqual(await post(gateway, 'NightWatch', 'Ring'), OK);
     assert.equal((await post(gateway, 'Cart', 'Add')).status, 403);
@@ -214,7 +214,7 @@ describe('the key headers', () => {
     }
   });
 
-  it('refuses what is no header, or belongs to the gateway', async () => {
+  it('refuses what is not a header, or belongs to the gateway', async () => {
     for (const entry of ['*', 'a b', 'a*b', '__proto__', 'Grain-Type', 'protogate-*', 'Traceparent', 'Content-Type'])
       await assert.rejects(loadFrom({ memberships: [cs], headers: [entry] }), /headers\[0\]/, entry);
   });
