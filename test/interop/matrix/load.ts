@@ -18,6 +18,8 @@ export interface Failure {
 const TICK_MS = 20;
 /** Nine of ten requests go to one of these identities. The tenth goes to a new identity. */
 const IDENTITIES = 200;
+/** Above this number, requests are skipped. On a busy machine, their retries would otherwise grow until no member replies in time. */
+const MAX_PENDING = 200;
 
 /** Sends requests at a constant rate per caller, without waiting for replies. */
 export class Load {
@@ -42,7 +44,7 @@ export class Load {
       for (const [i, caller] of callers.entries()) {
         // After a stall of this process, skip the missed requests, to keep the rate constant.
         due[i] = Math.min(due[i]! + (caller.rate * (now - last)) / 1000, caller.rate / 10);
-        for (; due[i]! >= 1; due[i]!--) this.#send(caller);
+        for (; due[i]! >= 1; due[i]!--) if (this.#pending.size < MAX_PENDING) this.#send(caller);
       }
       last = now;
     }, TICK_MS);
