@@ -15,7 +15,6 @@ go.sources.all.push({
 });
 const current = {
   findService: () => undefined,
-  kinds: { callersMayChoose: false },
   serviceOf: (kind: string) => (['Echo', 'shop.Cart'].includes(kind) ? { name: 'shop.Echo', methods } : undefined),
   message: schemas.message.bind(schemas),
 };

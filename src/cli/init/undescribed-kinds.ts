@@ -16,7 +16,7 @@ export function undescribedKinds({ name, dialect, kinds: hosted }: FirstMembersh
     if (type.kind === 'message' && !type.typeName.startsWith('google.') && !files.has(type.file.name))
       files.set(type.file.name, type.typeName);
   const open = files.size === 0 ? [] : hosted.filter((kind) => schemas.serviceOf(kind, name) === undefined);
-  const entries = open.map((kind) => ({ kind, service: schemas.kinds.of(kind, name)[0]?.name ?? (false as const) }));
+  const entries = open.map((kind) => ({ kind, service: schemas.kinds.of(kind, name).length > 0 ? 'NAME' : false }));
   const withCandidates = (kind: string) => {
     const names = schemas.kinds.of(kind, name).map((service) => service.name);
     return names.length === 0 ? kind : `${kind} (${names.join(' or ')})`;

@@ -251,7 +251,7 @@ export class GrainCaller implements Clusters {
       }
       const { membership, kind } = located;
       const { grain } = membership.dialect;
-      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(located, call));
+      const method = call.method === BARE_METHOD ? undefined : (resolved.method ?? this.#method(located, call.method));
       const message = method === undefined ? this.#bareMessage(call.messageType, call) : this.#grainMessage(grain, method, call);
       const typeProblem = method === undefined ? membership.typeProblem(message.typeName, kind) : undefined;
       if (typeProblem !== undefined) throw errorFor('BAD_REQUEST', typeProblem);
@@ -328,9 +328,9 @@ export class GrainCaller implements Clusters {
   }
 
   /** For a method that was not resolved. @throws BAD_REQUEST with the reason */
-  #method({ kind, membership }: HostedKind, { kind: called, method: name }: GrainCall): KindMethod {
+  #method({ kind, membership }: HostedKind, name: string): KindMethod {
     const { current } = this.#schemas;
-    const service = this.#catalog.serviceOf(kind, membership.name, called);
+    const service = current.serviceOf(kind, membership.name);
     if (service === undefined) {
       const problem = findKindProblem(kind, membership.name, current, `call the method ${BARE_METHOD} with the header Grain-Type`);
       throw new KindNotDescribed(problem ?? { message: `no schema defines the kind ${kind}, and the module in \`host\` is not loaded` });

@@ -6,7 +6,6 @@ import { BARE_METHOD, type KindDescription, type KindInfo, type MemberInfo } fro
 import type { CallNames, Resolved } from '../api/clusters.ts';
 import { escapeToken } from '../nats/subject.ts';
 import { nearestKind } from '../schemas/kind-problem.ts';
-import type { SchemaService } from '../schemas/kind-services.ts';
 import type { LiveSchemas } from '../schemas/live-schemas.ts';
 import { shortNameOf } from '../schemas/schema-source.ts';
 import { exampleOf } from '../transcode/example.ts';
@@ -126,20 +125,9 @@ export class KindCatalog {
     const service = current.findService(name);
     const [kind, other] = new Set(service && candidates.map(({ dialect }) => dialect.grain.kindNameOf(service.name)));
     if (kind === undefined || other !== undefined) return [];
-    // A caller that has named the cluster and the service says as much as a generated client.
-    const mayChoose = candidates.length === 1 && current.kinds.callersMayChoose;
-    const describes = (all: readonly SchemaService[]) => (all.length === 1 || mayChoose) && all.includes(service!);
     return candidates
-      .filter((membership) => membership.kinds.hosts(kind) && describes(current.kinds.of(kind, membership.name)))
+      .filter((membership) => membership.kinds.hosts(kind) && current.serviceOf(kind, membership.name) === service)
       .map((membership) => ({ membership, kind }));
-  }
-
-  /** The service of a called kind. If there are several, the name in the call can choose one: see `#generatedFrom`. */
-  serviceOf(kind: string, membership: string | undefined, called: string): SchemaService | undefined {
-    const { current } = this.#schemas;
-    const service = current.serviceOf(kind, membership);
-    if (service !== undefined || !current.kinds.callersMayChoose) return service;
-    return current.kinds.of(kind, membership).find(({ name }) => name === called && name !== kind);
   }
 
   /** Returns the only kind that a name can mean. Undefined if no member hosts one. @throws AmbiguousKind */
@@ -175,7 +163,7 @@ export class KindCatalog {
     const kind = found.length === 1 || found.every((other) => other.kind === first?.kind) ? first?.kind : undefined;
     const membership = found.length === 1 ? first?.membership.name : undefined;
     const service =
-      kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.serviceOf(kind, membership, name);
+      kind === undefined || method === undefined || method === BARE_METHOD ? undefined : this.#schemas.current.serviceOf(kind, membership);
     return {
       isKnown: first !== undefined || this.missing(name, only) !== undefined,
       kind,

@@ -13,7 +13,7 @@ export interface SchemaService {
 }
 
 /** The parts of the configuration that decide which service describes a kind. */
-export interface KindSettings extends Partial<Pick<GatewayConfig, 'federation' | 'programs' | 'access'>> {
+export interface KindSettings extends Partial<Pick<GatewayConfig, 'federation' | 'programs'>> {
   readonly memberships: readonly Pick<MembershipConfig, 'name' | 'dialect' | 'kinds'>[];
 }
 
@@ -35,8 +35,6 @@ const MAX_LISTED = 5;
  * It never chooses among several services. Calls contain only the index of a method, so the wrong service would call another method.
  */
 export class KindServices {
-  /** Whether callers can choose among several services. With access rules, they could reach a method under the name of an allowed one. */
-  readonly callersMayChoose: boolean;
   /** By membership: rules 1 and 2. */
   readonly #declared: ReadonlyMap<string, ByKind>;
   /** Rules 3 and 4. */
@@ -55,7 +53,6 @@ export class KindServices {
     const hostedNames = new Set(hosted.filter((name) => name.includes('.')).map(shortNameOf));
     for (const service of services) if (!hostedNames.has(service.name)) this.#named.set(service.name, [service]);
     this.#declared = new Map(settings.memberships.map((membership) => [membership.name, this.#declaredIn(membership, settings)]));
-    this.callersMayChoose = (settings.access ?? []).length === 0;
   }
 
   /** The names of the kinds that have a service, except by rule 5. */
@@ -120,6 +117,6 @@ export function ambiguousService(kind: string, services: readonly SchemaService[
   const names = services.slice(0, MAX_LISTED).map(({ name }) => name);
   return withRemedy(
     `the kind ${kind} can be ${names.join(' or ')}`,
-    `${addKind(kind, names[0]!, membership)}, with the service that its members were built from`,
+    `${addKind(kind, 'NAME', membership)}, where NAME is the service that its members were built from`,
   );
 }
