@@ -31,8 +31,10 @@ export function undescribedKinds({ name, dialect, kinds: hosted }: FirstMembersh
     });
   // A wrong type can end a Go process, so the user must confirm it.
   if (dialects[dialect].envelope.failsOnUnknownTypes && entries.some(({ service }) => service === false)) {
-    const question = 'Plain actors get only these types and those in their files. Do the programs of the members contain them?';
-    suggestions.push({ question, key: 'wire', value: { types: [...files.values()] } });
+    const types = [...files.values()];
+    const question = `Plain actors get only the types that you list, and those in their files. Do the programs of the members contain ${types.join(' or ')}?`;
+    // Several files can belong to several applications.
+    suggestions.push({ question, key: 'wire', value: { types: types.length === 1 ? types : ['NAME'] } });
   }
   return { kinds: isPlain ? open.map((kind) => ({ kind, service: false })) : [], suggestions };
 }

@@ -23,8 +23,8 @@ export interface CallBase {
   /** Set if the call continues a call of another gateway. See `ClusterRequestOptions.callId`. */
   readonly callId?: string | undefined;
   readonly signal?: AbortSignal;
-  /** See `ClusterRequestOptions.onSent`. Only for virtual actors. */
-  readonly onSent?: () => void;
+  /** See `ClusterRequestOptions.onSent`. Only for virtual actors, and not for programs. */
+  readonly onSent?: (() => void) | undefined;
 }
 
 /** A call of a virtual actor. */

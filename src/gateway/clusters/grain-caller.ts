@@ -42,8 +42,6 @@ const EMPTY_TYPE = 'google.protobuf.Empty';
 const NO_BYTES = new Uint8Array(0);
 /** Maximum total size of the replies that wait for their conversion. */
 const MAX_WAITING_BYTES = 256 * 1024 ** 2;
-/** How long a call of a program without a reply does not count as sent, in ms. */
-const PROGRAM_REFUSAL_MS = 250;
 
 export interface GrainCallerOptions {
   readonly catalog: KindCatalog;
@@ -258,7 +256,8 @@ export class GrainCaller implements Clusters {
       // Release the body, which can be large: an async function keeps its parameters in memory while it waits.
       call = { ...call, body: NO_BYTES };
       const isProgram = membership.kinds.isProgram(kind);
-      if (isProgram && call.onSent !== undefined) call = { ...call, onSent: afterRefusals(call.onSent) };
+      // The actor of a program is part of a gateway, and can refuse the call at any time. So only the reply proves that it was sent.
+      if (isProgram && call.onSent !== undefined) call = { ...call, onSent: undefined };
       let received: unknown;
       isSent = true;
       try {
@@ -401,11 +400,6 @@ function grainFailure({ reason, message, metadata }: GrainErrorInfo, name: strin
   const text =
     [...new Set([reason, withoutReason(message, reason)])].filter((part) => part !== '').join(': ') || `${name} failed without a message`;
   return new GrainError(reason, text, { metadata });
-}
-
-/** The actor of a program is part of a gateway. It can still refuse the call, for example because the program does not run. */
-function afterRefusals(onSent: () => void): () => void {
-  return () => void setTimeout(onSent, PROGRAM_REFUSAL_MS).unref();
 }
 
 function ignoreReply(): void {}

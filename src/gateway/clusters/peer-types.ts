@@ -83,7 +83,7 @@ export class PeerTypes {
     const line = `wire: { types: [${[...config.wire.types, typeName].join(', ')}] }`;
     const addFile = schemas.current.message(typeName) === undefined ? 'add the .proto file of the kind to schemas; otherwise, ' : '';
     return withRemedy(
-      `${who} can lack the type ${typeName}, and an unknown type can end their process`,
+      `${who} are not known to have the type ${typeName}, and an unknown type can end their process`,
       `${addFile}if their program contains it, add \`${line}\` to the membership ${config.name}`,
     );
   }

@@ -28,7 +28,7 @@ const MAX_LISTED = 5;
  *
  * 1. `memberships[].kinds` names the service.
  * 2. An entry of `federation` or `programs` has the full name of a service, and the kind is the one that its generated code hosts.
- * 3. The kind has the full name of a service.
+ * 3. The kind has the full name of a service. In a Go or Kotlin cluster, a name without a package does not count as a full name.
  * 4. The kind has the short name of a service, or the name that the Go generator gives it.
  * 5. The kind differs from the short name of a service only in case and separators, like `order-book` from `OrderBook`.
  *
@@ -39,6 +39,10 @@ export class KindServices {
   readonly #declared: ReadonlyMap<string, ByKind>;
   /** Rules 3 and 4. */
   readonly #named: ByKind = new Map();
+  /** Rule 4 alone. */
+  readonly #withoutPackage: ByKind;
+  /** The memberships whose generated kinds have no package. */
+  readonly #lackPackages: ReadonlySet<string>;
   /** Rule 5: see `lettersOf`. */
   readonly #similar: ByKind = new Map();
 
@@ -49,6 +53,8 @@ export class KindServices {
       for (const name of new Set([short, dialects.go.grain.kindNameOf(short)])) add(this.#named, name, service);
       add(this.#similar, lettersOf(short), service);
     }
+    this.#withoutPackage = new Map(this.#named);
+    this.#lackPackages = new Set(settings.memberships.flatMap(({ name, dialect }) => (dialect === 'csharp' ? [] : name)));
     // A Go cluster calls a hosted kind by its short name, so a service without a package must not hide it.
     const hostedNames = new Set(hosted.filter((name) => name.includes('.')).map(shortNameOf));
     for (const service of services) if (!hostedNames.has(service.name)) this.#named.set(service.name, [service]);
@@ -68,7 +74,14 @@ export class KindServices {
   /** The services that can describe a kind. @param membership undefined if each can host it */
   of(kind: string, membership: string | undefined): readonly SchemaService[] {
     const declared = membership === undefined ? this.#declaredInAny(kind) : this.#declared.get(membership)?.get(kind);
-    return declared ?? this.#named.get(kind) ?? this.#similar.get(lettersOf(kind)) ?? [];
+    const lacksPackages = membership === undefined ? this.#lackPackages.size > 0 : this.#lackPackages.has(membership);
+    return (
+      declared ??
+      (lacksPackages ? this.#withoutPackage.get(kind) : undefined) ??
+      this.#named.get(kind) ??
+      this.#similar.get(lettersOf(kind)) ??
+      []
+    );
   }
 
   /** Whether only rule 5 can apply. A plain actor can have such a name too, so it does not prove that a program contains the service. */
@@ -88,7 +101,10 @@ export class KindServices {
 
   #declaredIn({ name, dialect, kinds = [] }: KindSettings['memberships'][number], settings: KindSettings): ByKind {
     const { federation = [], programs = [] } = settings;
-    const entries = [...federation.filter(({ from }) => from === name), ...programs.filter((program) => program.in === name)];
+    const entries = [
+      ...federation.filter(({ from, kind }) => from === name && kind.includes('.')),
+      ...programs.filter((program) => program.in === name),
+    ];
     const declared: ByKind = new Map();
     for (const service of new Set(entries.flatMap(({ kind }) => this.named(kind).filter((each) => each.name === kind))))
       add(declared, dialects[dialect].grain.kindNameOf(service.name), service);

@@ -111,7 +111,9 @@ export class ProtoFiles {
     const rate = (files: readonly ProtoFile[]) =>
       files.filter(({ path }) => path !== importer.path).map((file) => this.#rate(importer, name, this.parse(file)));
     const [own] = rate(candidates.own).sort((a, b) => b.benefit - a.benefit);
-    if (own && !own.failsInProtoc) return { file: own.file, isCertain: true };
+    // An unused file in a folder above can belong to another application.
+    const found = own && { file: own.file, isCertain: own.rule !== Rule.none || own.file.path === join(dirname(importer.path), name) };
+    if (own && !own.failsInProtoc) return found;
 
     // A file without a needed type does not count. Otherwise it could hide that the right file is missing.
     const exact = rate(candidates.exact).filter(
@@ -120,7 +122,7 @@ export class ProtoFiles {
     const [best, ...others] = [...exact, ...rate(candidates.similar).filter(({ rule }) => rule !== Rule.none)]
       .filter(({ rule, failsInProtoc }) => !own || (rule === Rule.protoc && !failsInProtoc))
       .sort((a, b) => b.rule - a.rule || b.nearness - a.nearness || b.benefit - a.benefit);
-    if (best === undefined) return own && { file: own.file, isCertain: true };
+    if (best === undefined) return found;
     const isTie = ({ rule, nearness }: Rating): boolean =>
       rule === best.rule
         ? nearness === best.nearness && (rule !== Rule.none || imported.isPublic)
@@ -163,7 +165,7 @@ export class ProtoFiles {
       rule: rules.reduce<number>((best, rule) => Math.max(best, rule), Rule.none),
       benefit: rules.reduce<number>((sum, rule) => sum + rule, 0),
       nearness: (hasPath ? folders.length : 0) + commonFolders + (isInImportFolder ? 0.5 : 0),
-      failsInProtoc: importer.needs.some(({ place }, i) => place !== 'rpc' && rules[i] === Rule.csharp),
+      failsInProtoc: importer.needs.some(({ place }, i) => (place !== 'rpc' || !isForCsharp(importer)) && rules[i] === Rule.csharp),
     };
   }
 

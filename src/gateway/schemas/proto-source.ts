@@ -154,6 +154,8 @@ function resolve(
   if (ofProtoc === undefined) {
     if (unknown) doubt(`the missing import "${excerpt(unknown.name)}" can also define it`);
     else if (isReadByProtoc || (isGuess && !isForCsharp(parsed))) doubt('protoc does not find it');
+  } else if (isGuess && isInOuterPackage && found.home.role !== 'imported') {
+    doubt(`${found.home.origin} can belong to another application`);
   } else if (ofCsharp && ofProtoc.fullName !== ofCsharp.fullName) {
     if (found === ofCsharp) doubt(`protoc reads it as ${ofProtoc.fullName}`);
     else if (parsed.goPackage === undefined || parsed.csharpNamespace !== undefined)

@@ -8,6 +8,7 @@ import { parse } from 'yaml';
 import { type ClusterKind, type Context, EncodedMessage, Props, type RunningGateway, Started } from '../../../src/index.ts';
 import { eventually } from '../../../src/kit/testkit/index.ts';
 import { dialects } from '../../../src/member/dialects/index.ts';
+import { elapse } from '../../elapse.ts';
 import { loadFrom, type TestConfig } from '../in-process.ts';
 import { natsHeaders, Rig } from '../rig.ts';
 
@@ -125,6 +126,13 @@ describe('the service of a kind', () => {
     );
   });
 
+  it('is not one without a package, only because its full name is the name of the Go kind', async (t) => {
+    const file = join(rig.folder, 'without-package.proto');
+    await writeFile(file, `syntax = "proto3"; ${TEXT} service Cart { ${rpc('Show')} }`);
+    const gateway = await start(t, {}, { schemas: [...schemas, file] });
+    assert.match((await post(gateway, 'Cart', 'Show')).message, /the kind Cart can be shop\.Cart or Cart/);
+  });
+
   it('must exist', async (t) => {
     await assert.rejects(start(t, { kinds: [{ kind: 'User', service: 'shop.Usr' }] }), /kinds\[0\]\.service.*did you mean shop\.User/);
   });
@@ -169,10 +177,18 @@ describe('a kind without generated code', () => {
 });
 
 it('a call that the actor of a program refuses does not get 202 first', async (t) => {
-  // On a busy machine, the refusal can take longer than the gateway waits.
   const gateway = await start(t, {}, { memberships: [rig.membership('own')], nats: {}, programs: [{ kind: 'Cart', in: 'own' }] });
-  const headers = { prefer: 'respond-async', 'Grain-Type': 'shop.Text', 'Grain-Timeout': '30s' };
-  await eventually(async () => assert.equal((await post(gateway, 'Cart', '-', headers)).status, 422));
+  const headers = { prefer: 'respond-async', 'Grain-Timeout': '30s' };
+  assert.equal((await post(gateway, 'Cart', '-', { 'Grain-Type': 'shop.Text', ...headers })).status, 422);
+  // The second call waits behind the first one. Meanwhile, the program ends.
+  const program = rig.nats.subscribe('actor.Cart.>', { max: 1 });
+  await rig.nats.flush();
+  const first = post(gateway, 'Cart', 'Add', headers);
+  const { value: request } = await program[Symbol.asyncIterator]().next();
+  const second = post(gateway, 'Cart', 'Add', headers);
+  await elapse(500, 'the time in which no 202 may arrive');
+  request.respond('{}');
+  assert.deepEqual([(await first).status, (await second).status], [202, 503]);
 });
 
 it('a call that is refused does not get 202 first', async (t) => {

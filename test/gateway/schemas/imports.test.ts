@@ -242,3 +242,22 @@ describe('type names of methods', () => {
     assert.equal(inputOf(schemas, 'my-app.S'), 'my-app.M');
   });
 });
+
+describe('a file of another application with the name of an import', () => {
+  const user = (type: string) => `package shop; import "common.proto"; message Own {} ${service(type)}`;
+  const above = { 'common.proto': 'package billing; message Add {}', 'shop/inc/common.proto': 'package shop; message Add {}' };
+  const withUserOf = (type: string) => load({ ...above, 'shop/api/s.proto': user(type) }, ['.'], ['shop/inc']);
+
+  it('in a folder above does not replace the file with which protoc finds the type', () => {
+    assert.equal(inputOf(withUserOf('Add'), 'shop.S'), 'shop.Add');
+  });
+
+  it('in a folder above does not prove that members have its types, if the import is unused', () => {
+    assert.ok(!withUserOf('Own').typesLinkedWith('shop.S').has('billing.Add'));
+  });
+
+  it('causes a warning if it has the type in an outer package', () => {
+    const { doubts } = load({ 'billing/common.proto': 'message Add {}', 'shop/s.proto': user('Add') });
+    assert.match(doubts[0]?.message ?? '', /Add is read as Add, but .* can belong to another application/);
+  });
+});
